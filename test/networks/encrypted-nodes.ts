@@ -1,6 +1,6 @@
 /**
- * Nodes on one switch, each a namespace with the agent's WireGuard driver. wireguard-go provides the
- * interface, so that the tests need no kernel module.
+ * Nodes on one switch, each a namespace with the agent's drivers for WireGuard and revoked peers.
+ * wireguard-go provides the interface, so that the tests need no kernel module.
  */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -8,11 +8,12 @@ import { mkdir, mkdtempDisposable, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type CommandRunner, createLocalRunner } from '@keelson/shared/exec'
-import type { DesiredReplica, DesiredState } from '@keelson/shared/model'
+import type { DesiredItem, DesiredReplica } from '@keelson/shared/model'
 import type { ItemSpec } from '@keelson/shared/node-items'
 import { systemClock as clock } from '@keelson/shared/runtime'
 import { createMemoryLedger, type Ledger } from '../../agent/src/ledger/index.ts'
 import { endProcess, toolEnvironment } from '../../agent/src/networks/ovn/testing/namespaces.ts'
+import { openRevokedPeers } from '../../agent/src/networks/revoked-peers/index.ts'
 import { openWireguard } from '../../agent/src/networks/wireguard/index.ts'
 import { ensureKeyPair, wireguardDirectory } from '../../agent/src/networks/wireguard/keys.ts'
 
@@ -30,11 +31,14 @@ export interface Host {
 export interface EncryptedNode extends Host {
   readonly name: string
   readonly address: string
-  readonly ledger: Ledger
   /** The process ID of wireguard-go. */
   readonly tunnelPid: number
   /** Stores and applies this part of the node's spec. Without one, removes the tunnel. */
   apply(spec?: Pick<ItemSpec<'wireguard'>, 'dropsPlainText' | 'encrypts'>): Promise<void>
+  /** Stores a desired state without a tunnel, in which these addresses are revoked. */
+  revoke(...addresses: string[]): Promise<void>
+  /** Runs the periodic pass of the driver for revoked peers. */
+  reconcileRevoked(): Promise<void>
   /** Opens the driver again, as a starting agent does. */
   restartAgent(): Promise<void>
 }
@@ -108,31 +112,47 @@ export async function startEncryptedNodes(
     const replication = { peers: peers.map((peer) => ({ ...peer, port: DRBD_PORT })) }
     const replicas = [{ drbdPort: DRBD_PORT, replication } as unknown as DesiredReplica]
     const ledger = createMemoryLedger(node)
-    const deps = { clock, node, runner: host.runner, servers: ['192.0.2.254:7443'], sysroot: path }
+    const deps = { clock, node, runner: host.runner, controlPorts: [7443], sysroot: path }
     const open = () => openWireguard(ledger, { ...deps, dataDirectory: join(path, node) })
     let wireguard = await open()
+    const revokedPeers = await openRevokedPeers(ledger, deps)
     let generation = 0
+
+    function store(through: Ledger, items: readonly DesiredItem[]): Promise<void> {
+      const storage = { pools: [], snapshots: [], replicas }
+      return through.store({
+        clusterId: 'c',
+        node,
+        generation: ++generation,
+        ...storage,
+        items,
+      })
+    }
 
     return {
       ...host,
       name: node,
       address,
-      ledger,
       tunnelPid,
       async apply(part) {
         const spec = { address, peers, mesh: '', ...part }
-        const desired: DesiredState = {
-          clusterId: 'c',
-          node,
-          generation: ++generation,
-          pools: [],
-          snapshots: [],
-          replicas,
-          items: [{ kind: 'wireguard', uid: node, intent: part ? 'Present' : 'Absent', spec }],
-        }
-
-        await wireguard.ledger.store(desired)
+        await store(wireguard.ledger, [
+          { kind: 'wireguard', uid: node, intent: part ? 'Present' : 'Absent', spec },
+        ])
         await wireguard.driver.apply!(signal)
+      },
+      async revoke(...addresses) {
+        const item = {
+          kind: 'revokedPeers',
+          uid: 'r',
+          intent: 'Present',
+          spec: { addresses },
+        } as const
+
+        await store(revokedPeers.ledger, addresses.length > 0 ? [item] : [])
+      },
+      async reconcileRevoked() {
+        await revokedPeers.driver.apply!(signal)
       },
       async restartAgent() {
         wireguard = await open()

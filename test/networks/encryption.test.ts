@@ -1,4 +1,7 @@
-/** Encryption in transit with real packets. Echo servers stand in for DRBD and Open vSwitch. */
+/**
+ * Encryption in transit and revoked nodes, with real packets. Echo servers stand in for DRBD and
+ * Open vSwitch.
+ */
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { DRBD_PORT, type EncryptedNode, type Host, startEncryptedNodes } from './encrypted-nodes.ts'
 
@@ -126,4 +129,27 @@ it('traffic flows at every step of turning encryption off, which leaves no filte
   }
 
   expect(await n1.sh('nft list ruleset; tc filter show dev eth0 ingress')).toBe('')
+})
+
+it('a revoked node loses its open connections and its tunnels, until it is readmitted', async () => {
+  const stream = 'SYSTEM:exec 3<&0; cat <&3 >/run/echoed & while echo write; do sleep 0.05; done'
+  n1.serve('socat', `TCP:${n2.address}:${DRBD_PORT}`, stream)
+  const echoed = async (): Promise<number> => Number(await n1.sh('cat /run/echoed | wc -l'))
+  await expect.poll(echoed).toBeGreaterThan(0)
+
+  await n1.revoke(n2.address, '2001:db8::2')
+  expect([await arrives(n1, n2), await arrives(n2, n1)]).toEqual([false, false])
+
+  const before = await echoed()
+  expect(await Promise.all([connects(n1, n2), connects(n2, n1)])).toEqual([false, false])
+  expect(await echoed()).toBe(before)
+  expect([await connects(wire, n1), await connects(n2, n1, OTHER_PORT)]).toEqual([true, true])
+
+  await n1.sh('nft flush ruleset')
+  await n1.reconcileRevoked()
+  expect(await connects(n2, n1)).toBe(false)
+
+  await n1.revoke()
+  await expectTraffic()
+  expect(await n1.sh('nft list ruleset')).toBe('')
 })

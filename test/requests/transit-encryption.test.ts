@@ -134,6 +134,17 @@ it("removes a revoked node's key from its peers, and readmits the node with a ne
   expect(peersOfN0()).toEqual(['n1', 'n2'])
 })
 
+it('an empty node of an encrypted cluster can be deleted, and leaves the mesh', async () => {
+  await set(true)
+  await confirm(6)
+  await cluster.call('DeleteStoragePool', { node: 'n2', name: 'p0' })
+  cluster.agents[2]!.disconnect()
+  await cluster.wait(60)
+  await cluster.call('DeleteNode', { name: 'n2' })
+  await cluster.wait(6)
+  expect(specOn(0)!.peers.map(({ node }) => node)).toEqual(['n1'])
+})
+
 it('pauses the rollout while a key is revoked', async () => {
   await set(true)
   await confirm(2, { unreached: ['n0'] })
@@ -172,6 +183,18 @@ it('enabling encryption checks the MTU of overlay networks, and lowers their def
   await set(true)
   await cluster.call('CreateNetwork', { name: 'new', spec: {} })
   expect(cluster.state.table('network').get('new')?.status.mtuBytes).toBe(1382)
+})
+
+it('reports plain text between real nodes until an administrator chooses', async () => {
+  const isReported = async (): Promise<boolean> =>
+    (await cluster.findings()).some(({ reason }) => reason === 'TransitEncryptionOff')
+
+  await sayHello({ replication: drbdOf('n2', 9) })
+  expect(await isReported()).toBe(false)
+  await sayHello({ node: 'n1', replication: drbdOf('n1', 9) })
+  expect(await isReported()).toBe(true)
+  await cluster.call('UpdateSettings', { values: { 'network.transit-encryption': 'off' } })
+  expect([phase(), await isReported()]).toEqual(['Disabled', false])
 })
 
 it('changes nothing in a dry run, and refuses an empty request', async () => {

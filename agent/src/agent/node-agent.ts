@@ -39,6 +39,7 @@ import { createNodeDiskTools } from '../hardware/disk-tools/index.ts'
 import { createSysReader, type InventoryWatch, startInventory } from '../hardware/index.ts'
 import { openFileLedger, readLedgerFile, requiresEncryption } from '../ledger/index.ts'
 import { createPortCounters } from '../networks/ovn/index.ts'
+import { openRevokedPeers } from '../networks/revoked-peers/index.ts'
 import { discardWireguardKey, openWireguard } from '../networks/wireguard/index.ts'
 import type { NodePluginOptions } from '../storage/csi/index.ts'
 import {
@@ -138,7 +139,9 @@ async function assemble(options: RunOptions, deps: NodeAgentDeps): Promise<Agent
   await prepareNode(options, runner, log)
 
   const places = { runner, clock, dataDirectory, deviceDirectory }
-  const wireguard = await openWireguard(ledger, { ...places, node, servers, sysroot })
+  const controlPorts = servers.map((server) => Number(server.split(':').at(-1)))
+  const wireguard = await openWireguard(ledger, { ...places, node, controlPorts, sysroot })
+  const revokedPeers = await openRevokedPeers(wireguard.ledger, { node, runner, controlPorts })
   const { driver, missing, poolKeys, poolKinds } = await openNodeStorage(places)
   const isOnTalos = isTalos(readNodeFacts(sysroot).os)
   let running: Agent | undefined
@@ -206,7 +209,7 @@ async function assemble(options: RunOptions, deps: NodeAgentDeps): Promise<Agent
     node,
     facts: { ...facts, capabilities, transferAddress },
     transfers,
-    ledger: wireguard.ledger,
+    ledger: revokedPeers.ledger,
     driver,
     replication: replication?.driver,
     makeFilesystem: (device, type, call) => ensureFilesystem(runner, device, type, call),
@@ -244,7 +247,10 @@ async function assemble(options: RunOptions, deps: NodeAgentDeps): Promise<Agent
       pollImport: transport.pollImport,
       clusterId: () => ledger.current()?.clusterId ?? '',
       requiresEncryption: () => requiresEncryption(ledger.current()),
-    }).concat(() => wireguard.driver),
+    }).concat(
+      () => wireguard.driver,
+      () => revokedPeers.driver,
+    ),
     transport,
     inventory: (onNews) => {
       watch = startInventory({

@@ -36,6 +36,6 @@ export const REVOKE_NODE: Action<Managed> = {
   commandOf: (_, { node = '' }) => cli('node revoke', [node]),
   async run(_, { node = '' }, dryRun) {
     await callApi(revokeNodeCertificate, { node, dryRun })
-    return `${node} is offline until it is enrolled again, and its VMs may fail over.`
+    return `${node} is offline until it is enrolled again. The other nodes drop its replication and overlay traffic, and its VMs may fail over.`
   },
 }

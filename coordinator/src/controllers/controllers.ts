@@ -21,7 +21,7 @@
  *   exports         exports, snapshots exports (phase), their images and snapshots
  *   lost-pools      pools              removes the contents of lost pools
  *   carriers        VMs, networks      the networks that each node carries, and notifies it
- *   wireguard       nodes, tunnels     the rollout of encryption in transit
+ *   wireguard       nodes, tunnels     the rollout of encryption in transit, the revoked peers
  *   tenants         volumes, VMs       tenants that are referenced but have no record
  *   tenant-usage    tenants            daily usage
  *   tenant-traffic  port counters      daily usage (traffic), counted values

@@ -11,6 +11,9 @@ import { decideDeleteNode } from './cluster/node/node.ts'
 import { decideForgetNode } from './cluster/node/remove-lost.ts'
 import type { CommandOf, Decision } from './common/command.ts'
 
+/** Items that a node has only because it is a member, and that nobody can delete. */
+const OF_EVERY_NODE: ReadonlySet<string> = new Set(['revokedPeers', 'wireguard'])
+
 /** Deletes a node that has no resources of any kind. */
 export function decideDeleteEmptyNode(
   state: StateView,
@@ -18,7 +21,8 @@ export function decideDeleteEmptyNode(
 ): Decision {
   const decision = decideDeleteNode(state, command)
   const { node } = command
-  const things = Map.groupBy(desiredItems(state, node), ({ kind }) => kind)
+  const items = desiredItems(state, node).filter(({ kind }) => !OF_EVERY_NODE.has(kind))
+  const things = Map.groupBy(items, ({ kind }) => kind)
   if (things.size === 0) return withoutReferences(state, node, decision)
 
   const carried = [...things].map(

@@ -25,6 +25,7 @@ import { bridge } from './networks/bridge/index.ts'
 import { floatingIp } from './networks/floating-ip/index.ts'
 import { loadBalancer } from './networks/load-balancer/index.ts'
 import { network } from './networks/network/index.ts'
+import { revokedPeers } from './networks/revoked-peers/index.ts'
 import { router } from './networks/router/index.ts'
 import { securityGroup } from './networks/security-group/index.ts'
 import { transitEncryption } from './networks/transit-encryption/index.ts'
@@ -86,6 +87,7 @@ export const KINDS = [
   oidc,
   notificationTarget,
   transitEncryption,
+  revokedPeers,
   tenant,
   tenantDeletion,
   app,

@@ -41,6 +41,8 @@ export interface ClusterInfo {
   readonly kubevirtInstalled?: boolean
   /** The phase of encryption in transit; absent while it is disabled. */
   readonly transitEncryption?: 'Enabling' | 'Enabled' | 'Disabling' | 'Removing'
+  /** An administrator has turned encryption in transit off, or declined it. */
+  readonly choosesPlainText?: true
   /** When a planned shutdown began; absent while the cluster runs. */
   readonly shutDownAt?: number
   /** The setting `vm.failover-after`; absent if it was never changed. */
@@ -100,6 +102,12 @@ export interface HostKey {
   readonly certificateGeneration?: number
   /** Present from a revocation until the node is readmitted. */
   readonly revokedAt?: number
+  /** The revoked nodes that this node is told to drop; absent if there are none. */
+  readonly revokedPeers?: {
+    readonly addresses: readonly string[]
+    /** Why it cannot; empty if no failure is known. */
+    readonly failure: string
+  }
   /** Pools that were created with `wipe` before the last readmission, and must not wipe again. */
   readonly wipedPoolUids?: readonly string[]
   /** Encrypted pools that were deleted for a disk replacement and have not been created again. */

@@ -12,6 +12,7 @@ import type { Infer } from './fields.ts'
 import { image } from './image.ts'
 import { network } from './network.ts'
 import { port } from './port.ts'
+import { revokedPeers } from './revoked-peers.ts'
 import { router } from './router.ts'
 import { securityGroup } from './security-group.ts'
 import { vmItemSchemas } from './vm.ts'
@@ -45,6 +46,7 @@ export const ITEMS = {
   machine: vmItemSchemas,
   network,
   port,
+  revokedPeers,
   router,
   securityGroup,
   volumeCopy,

@@ -37,7 +37,7 @@ beforeEach(async () => {
 })
 
 function open(ledger: Ledger, through: CommandRunner = runner): ReturnType<typeof openWireguard> {
-  const node = { clock, dataDirectory, node: 'n1', servers: ['192.0.2.2:7443'], sysroot: '/' }
+  const node = { clock, dataDirectory, node: 'n1', controlPorts: [7443], sysroot: '/' }
   return openWireguard(ledger, { ...node, runner: through })
 }
 

@@ -22,8 +22,8 @@ import { createTunnel, type TunnelDeps } from './tunnel.ts'
 
 interface WireguardNode extends TunnelDeps {
   readonly node: string
-  /** "host:port" of the coordinators. */
-  readonly servers: readonly string[]
+  /** The ports of the coordinators. */
+  readonly controlPorts: readonly number[]
 }
 
 interface Wireguard {
@@ -37,8 +37,7 @@ const PERIOD_MS = 5_000
 
 /** Blocks plain text if the stored desired state requires it, and throws if it cannot. */
 export async function openWireguard(ledger: Ledger, host: WireguardNode): Promise<Wireguard> {
-  const { node, runner, servers, sysroot } = host
-  const controlPorts = servers.map((server) => Number(server.split(':').at(-1)))
+  const { controlPorts, node, runner, sysroot } = host
   const tunnel = createTunnel(host)
   const filter = createPlainTextFilter(runner)
   const queue = createKeyedQueue(1)

@@ -20,7 +20,7 @@ import { createFrameStream } from './frames.ts'
 import { createSender, type Sender } from './sender.ts'
 import type { PullRequest, TransferTransport } from './transport.ts'
 
-const TRANSFER_PORT = 6093
+export const TRANSFER_PORT = 6093
 /** The target reconnects after this long without traffic. */
 const STALL_MS = 60_000
 

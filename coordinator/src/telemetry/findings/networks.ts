@@ -2,6 +2,7 @@
 import { isLocalOnlyAddress } from '@keelson/shared/model'
 import {
   isConfined,
+  nodesAcceptingRevoked,
   rolloutWaits,
   routedRangeUsage,
   SETTINGS,
@@ -44,6 +45,19 @@ export function networkFindings(state: StateView): readonly FindingGroup[] {
       effect: () =>
         'anyone on the network of the nodes can read disk writes and forge VM traffic; on a dedicated network, set it to off to accept this',
       cases: sendsPlainTextUnasked(state) ? [{ subject: 'cluster/transit-encryption' }] : [],
+    },
+    {
+      reason: 'RevokedNodeNotDropped',
+      urgency: 'Now',
+      one: '{} does not drop the traffic of revoked nodes',
+      many: '{} nodes do not drop the traffic of revoked nodes',
+      command: 'keelson node show {}',
+      commandOfMany: 'keelson node list',
+      effect: () => 'without encryption in transit, a revoked server still receives disk writes',
+      cases: nodesAcceptingRevoked(state).map(({ node, problem }) => ({
+        subject: `node/${node}`,
+        message: problem,
+      })),
     },
     {
       reason: 'TenantsReachLan',

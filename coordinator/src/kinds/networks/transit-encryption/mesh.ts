@@ -8,11 +8,6 @@ import { type Draft, type StateView, tunnelAddressOf } from '../../../state/inde
 import { checksumOf } from '../../common/on-nodes.ts'
 
 declare module '../../../state/records.ts' {
-  interface ClusterInfo {
-    /** An administrator has turned encryption in transit off, or declined it. */
-    readonly choosesPlainText?: true
-  }
-
   interface RecordTypes {
     /** By the node's UID, so that a new node of the same name does not inherit the key. */
     readonly wireguard: TunnelRecord
