@@ -37,7 +37,7 @@ import { createGrpcTransport } from '../connection/transport/index.ts'
 import { realDrivers } from '../drivers/index.ts'
 import { createNodeDiskTools } from '../hardware/disk-tools/index.ts'
 import { createSysReader, type InventoryWatch, startInventory } from '../hardware/index.ts'
-import { openFileLedger, readLedgerFile, requiresEncryption } from '../ledger/index.ts'
+import { knownPeers, openFileLedger, readLedgerFile, requiresEncryption } from '../ledger/index.ts'
 import { createPortCounters } from '../networks/ovn/index.ts'
 import { openRevokedPeers } from '../networks/revoked-peers/index.ts'
 import { discardWireguardKey, openWireguard } from '../networks/wireguard/index.ts'
@@ -247,6 +247,7 @@ async function assemble(options: RunOptions, deps: NodeAgentDeps): Promise<Agent
       pollImport: transport.pollImport,
       clusterId: () => ledger.current()?.clusterId ?? '',
       requiresEncryption: () => requiresEncryption(ledger.current()),
+      peers: () => knownPeers(ledger.current()),
     }).concat(
       () => wireguard.driver,
       () => revokedPeers.driver,

@@ -2,4 +2,5 @@
 export * from './encryption.ts'
 export * from './file-ledger.ts'
 export * from './ledger.ts'
+export * from './peers.ts'
 export * from './summary.ts'

@@ -3,6 +3,7 @@
  * type such as VMs or bridges. `drivers/index.ts` lists the modules.
  */
 import type { CommandRunner } from '@keelson/shared/exec'
+import type { Peer } from '../ledger/index.ts'
 import type { CreateDriver } from './driver.ts'
 
 /** What drivers can use on a real node. */
@@ -13,6 +14,8 @@ export interface NodeDriverDeps {
   readonly clusterId: () => string
   /** Whether DRBD and overlay traffic must go through WireGuard. */
   readonly requiresEncryption: () => boolean
+  /** The other nodes that the desired state names. */
+  readonly peers: () => readonly Peer[]
   /** Root of the host's file system; "/" except in tests. */
   readonly sysroot: string
   /** "host:port" of the coordinators, including those learned since the start. */

@@ -59,6 +59,7 @@ async function startAgent(host: TestNode, server: string, token: string): Promis
     ...host,
     runner: createLocalRunner(),
     datapath: () => 'netdev',
+    peers: () => [],
     clusterId: () => 'c1',
   }
 

@@ -28,6 +28,7 @@ import {
   SWITCH_COLUMNS,
   SWITCH_DATABASE,
 } from './ovs-config.ts'
+import { type PartitionDeps, startPartitionMonitor } from './partition.ts'
 import { createOvnProgress, type Items } from './progress.ts'
 import { networkUidsWithRows } from './row-diff.ts'
 import { hasChassis, pluggedPorts, SOUTHBOUND } from './southbound.ts'
@@ -38,7 +39,7 @@ import {
 } from './status.ts'
 import { writeNorthbound, writeSouthbound } from './write.ts'
 
-export interface OvnDriverDeps extends Omit<DaemonOptions, 'clock'> {
+export interface OvnDriverDeps extends Omit<DaemonOptions, 'clock'>, PartitionDeps {
   /** UUID of the cluster whose desired state is applied; empty for none. */
   readonly clusterId: () => string
   /** As Open vSwitch calls it: "system" for the kernel's, "netdev" for its own. */
@@ -55,8 +56,9 @@ const COUNT = { op: 'mutate', table: 'NB_Global', where: [], mutations: [['nb_cf
 /** The driver of networks, ports, routers and security groups on a real node. */
 export function createOvnDriver(
   host: OvnDriverDeps,
-  { clock, log, rng, wake }: DriverContext,
+  context: DriverContext,
 ): BatchDriver<NetworkKind> {
+  const { clock, log, rng, wake } = context
   const { clusterId, datapath, node, runDirectory: directory, switchSocket } = host
   const onNews = () => wake()
   const ovn = createOvn({ ...host, clock, rng, onChange: onNews })
@@ -69,6 +71,7 @@ export function createOvnDriver(
     onChange: onNews,
   })
 
+  const partition = startPartitionMonitor(host, context)
   const progress = createOvnProgress()
   let isInstalled = false
 
@@ -182,11 +185,13 @@ export function createOvnDriver(
     async apply(signal) {
       isInstalled = await ovn.isInstalled()
       await nodeSwitch.tried
-      known = await bring(items, wanted, signal)
+
+      const [all, document] = [items, wanted]
+      known = await bring(all, await partition.permitted(document), signal)
     },
     report: (item) => buildNetworkItemReport(item, wanted, known, node),
     async close() {
-      await Promise.all([ovn.stop(), nodeSwitch.stop()])
+      await Promise.all([ovn.stop(), nodeSwitch.stop(), partition.stop()])
     },
   }
 }

@@ -165,6 +165,29 @@ describe('routers of two tenants on three nodes', () => {
     await expect.poll(() => first!.shownTo('192.0.2.1')).toBe('192.0.2.10')
   })
 
+  it('stop answering for their external addresses on a gateway node that has lost the cluster', async () => {
+    const answersArp = async (): Promise<boolean> => {
+      const arping = ['arping', '-c1', '-w1', '-I', 'eth0', '192.0.2.11']
+      return outside!.run('busybox', ...arping).then(
+        () => true,
+        () => false,
+      )
+    }
+
+    await expect.poll(answersArp).toBe(true)
+    h1!.want(items(h1!, h1), true)
+    await expect.poll(answersArp).toBe(false)
+    expect(await first!.ask('10.2.0.13')).toBe(third!.name)
+
+    await h1!.killAgent()
+    h1!.want(items(h1!, h1), true)
+    await h1!.settled()
+    expect(await answersArp()).toBe(false)
+
+    h1!.want(items(h1!, h1))
+    await expect.poll(() => outside!.ask('192.0.2.11')).toBe(third!.name)
+  })
+
   it('route external traffic again after the gateway moves to another node', async () => {
     await world.want((node) => items(node, h2))
 

@@ -12,17 +12,25 @@ import type { TestAgentConfig, TestAgentInput, TestAgentReport } from './nodes.t
 
 const node = JSON.parse(process.argv[2]!) as TestAgentConfig
 const log = { debug() {}, info() {}, warn() {} }
+let isCutOff = false
 const parts = {
   ...node,
   runner: createLocalRunner(),
   datapath: () => 'netdev',
   clusterId: () => 'c1',
+  peers: () => ['a', 'b'].map((name) => ({ node: name, address: name })),
+  probe: async () => !isCutOff,
 }
 
 const runner = startRunner([(context) => createOvnDriver(parts, context)], {
   clock: systemClock,
   rng: seededRng(1),
   log,
+  cluster: {
+    isCoordinatorConnected: () => !isCutOff,
+    standings: () => new Map(),
+    findApart: async () => undefined,
+  },
   onChange: () => undefined,
 })
 
@@ -36,8 +44,10 @@ setInterval(() => {
   process.send?.(told)
 }, 20)
 process.on('message', (message) => {
-  const { items, number } = message as TestAgentInput
+  const input = message as TestAgentInput
+  const { items, number } = input
   document = number
+  isCutOff = input.isCutOff
   runner.offer(items)
 })
 process.on('disconnect', () => process.exit())

@@ -20,6 +20,8 @@ export type TestAgentConfig = Pick<
 export interface TestAgentInput {
   readonly number: number
   readonly items: readonly DesiredItem[]
+  /** No coordinator and no peer answers the agent. */
+  readonly isCutOff: boolean
 }
 
 export interface TestAgentReport {
@@ -38,7 +40,7 @@ export interface TestNode extends TestAgentConfig {
   /** A directory with programs that its agent prefers; there are none yet. */
   readonly programs: string
   /** Sends the agent a desired state, starting the agent if necessary. */
-  want(items: readonly DesiredItem[]): void
+  want(items: readonly DesiredItem[], isCutOff?: boolean): void
   /** Returns when its agent is done with everything that it should do. */
   settled(): Promise<void>
   /** What its agent said last. */
@@ -140,14 +142,14 @@ async function createVmTestNode(number: number, node: string, wire: Namespace): 
     daemons,
     killAgent,
     crash,
-    want(items) {
+    want(items, isCutOff = false) {
       agent ??= fork(join(import.meta.dirname, 'agent-main.ts'), [JSON.stringify(agentNode)], {
         execArgv: [],
         env,
       }).on('message', (message) => {
         told = message as TestAgentReport
       })
-      agent.send({ number: ++document, items } satisfies TestAgentInput)
+      agent.send({ number: ++document, items, isCutOff } satisfies TestAgentInput)
     },
     told: () => told,
     async settled() {
