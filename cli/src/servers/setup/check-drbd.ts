@@ -1,11 +1,17 @@
 /** Checks that a server can install DRBD 9, by simulating it with temporary APT state. */
 import { isCode, KeelsonError } from '@keelson/shared/errors'
 import type { RemoteHost } from '@keelson/shared/exec'
-import { type DrbdChoice, type DrbdTarget, stageDrbdSource } from './drbd-source.ts'
+import {
+  type DrbdChoice,
+  type DrbdRepository,
+  type DrbdTarget,
+  stageDrbdSource,
+} from './drbd-source.ts'
 
 /** Runs apt-get, and returns its output only if it fails. */
 type TryApt = (args: string) => Promise<string>
 
+const SYSTEM_CAS = '/etc/ssl/certs/ca-certificates.crt'
 const SIMULATE = 'install --simulate --no-remove --no-install-recommends'
 
 /** Why the installation would fail, each with its remedy. Leaves the server unchanged. */
@@ -35,10 +41,11 @@ async function simulate(
   root: string,
 ): Promise<string[]> {
   const tryApt = await createTemporaryApt(host, root)
-  const { build, drbd, usesDkms } = await stageDrbdSource(host, target, choice, root)
+  const trust = choice.repository ? await borrowCas(host, tryApt, choice.repository, root) : ''
+  const { build, drbd, usesDkms } = await stageDrbdSource(host, target, choice, root, trust)
 
   // A broken APT source matters only if a package is missing because of it.
-  const updateOutput = await tryApt('update --error-on=any')
+  const updateOutput = await tryApt(`${trust} update --error-on=any`)
   const installOutput = await tryApt(`${SIMULATE} ${[...build, ...drbd].join(' ')}`)
   if (installOutput !== '') return explain(installOutput, updateOutput, target.kernel)
 
@@ -63,7 +70,38 @@ async function createTemporaryApt(host: RemoteHost, root: string): Promise<TryAp
   ].map((option) => `-o ${option}`)
 
   return (args) =>
-    host.run(`output=$(LC_ALL=C apt-get -q ${options.join(' ')} ${args} 2>&1) || echo "$output"`)
+    host.run(`cd ${root}/cache
+      output=$(LC_ALL=C apt-get -q ${options.join(' ')} ${args} 2>&1) || echo "$output"`)
+}
+
+/**
+ * A minimal Debian has no CAs until the setup installs them, so the check unpacks that package.
+ * Returns the APT option that trusts them for the repository; empty if the server has its own.
+ */
+async function borrowCas(
+  host: RemoteHost,
+  tryApt: TryApt,
+  { url }: DrbdRepository,
+  root: string,
+): Promise<string> {
+  const { hostname, protocol } = new URL(url)
+  if (protocol !== 'https:' || (await host.run(`[ -s ${SYSTEM_CAS} ] || echo none`)) === '') {
+    return ''
+  }
+
+  await tryApt('update')
+  const output = await tryApt('download ca-certificates')
+  if (output !== '') {
+    throw new KeelsonError('UNKNOWN', `has no CA certificates to verify ${url} with`, {
+      details: [errorsIn(output), 'install ca-certificates'],
+    })
+  }
+
+  await host.run(`set -e; umask 022
+    dpkg-deb -x ${root}/cache/ca-certificates_*.deb ${root}/cas
+    awk 1 ${root}/cas/usr/share/ca-certificates/mozilla/*.crt >${root}/cas.crt`)
+
+  return `-o Acquire::https::${hostname}::CaInfo=${root}/cas.crt`
 }
 
 function explain(installOutput: string, updateOutput: string, kernel: string): string[] {

@@ -59,8 +59,9 @@ export async function stageDrbdSource(
   { kernel, release }: DrbdTarget,
   { files, repository }: DrbdChoice,
   root = '',
+  aptOptions = '',
 ): Promise<DrbdPackages> {
-  if (repository) await addRepository(host, repository, release, root)
+  if (repository) await addRepository(host, repository, release, root, aptOptions)
 
   const isUpload = files.length > 0
   const drbd = isUpload ? await upload(host, files, root + UPLOADS) : ['drbd-dkms', 'drbd-utils']
@@ -75,6 +76,7 @@ async function addRepository(
   { key, url }: DrbdRepository,
   release: string,
   root: string,
+  aptOptions: string,
 ): Promise<void> {
   const apt = `${root}/etc/apt`
   const keyring = `${apt}/keyrings/keelson-linbit.asc`
@@ -84,7 +86,7 @@ async function addRepository(
     await host.run(`set -e; umask 022
       mkdir -p ${apt}/keyrings ${apt}/sources.list.d
       rm -f ${keyring}.new
-      /usr/lib/apt/apt-helper download-file ${url}/package-signing-pubkey.asc ${keyring}.new
+      /usr/lib/apt/apt-helper ${aptOptions} download-file ${url}/package-signing-pubkey.asc ${keyring}.new
       mv ${keyring}.new ${keyring}
       echo '${entry}' >${apt}/sources.list.d/keelson-linbit.list`)
   } catch (error) {
