@@ -21,6 +21,8 @@ export type StatusLabel = readonly [tone: Tone, word: string]
 const PROBLEM_LABELS: Readonly<Record<string, StatusLabel>> = {
   HostOffline: ['bad', 'Offline'],
   HostUnsound: ['bad', 'Failing part'],
+  SystemDiskFull: ['bad', 'System disk full'],
+  SystemDiskLow: ['warn', 'System disk low'],
   PoolUnsound: ['bad', 'Disk failing'],
   PoolFull: ['bad', 'Pool full'],
   PoolOvercommitted: ['warn', 'Pool overcommitted'],

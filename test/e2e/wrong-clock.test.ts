@@ -29,9 +29,18 @@ it('serves its clients and agents without a restart once its clock is right', as
       return text.test(stdout + stderr) || undefined
     })
 
+  const untilStatus = (isExpected: (json: string) => boolean): Promise<unknown> =>
+    until('the status', async () => {
+      const { stdout } = await cluster.keelson('cluster', 'status', '-o', 'json')
+      return isExpected(stdout) || undefined
+    })
+
   // A hardware clock in local time locks nobody out.
   await bootWith(8 * HOUR_MS)
   await untilListed(/n1 +Online/)
+  await untilStatus((text) => text.includes('n1 is 8h behind the coordinator'))
+  await clock.set(0)
+  await untilStatus((text) => text.includes('findings') && !text.includes('ClockDiffers'))
 
   for (const [index, aheadMs] of [-60 * DAY_MS, 60 * DAY_MS].entries()) {
     await bootWith(aheadMs)

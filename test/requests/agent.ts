@@ -8,6 +8,7 @@ import {
   type CoordinatorMessage,
   type DesiredState,
   type HardwareSection,
+  type Hello,
   type ObservedItem,
   type ObservedState,
   type PortReading,
@@ -45,7 +46,8 @@ export interface TestAgent {
   readonly guests: ReadonlySet<string>
   setPools(change: Partial<PoolBehavior>): void
   desired(): DesiredState | undefined
-  connect(term: Term): Promise<void>
+  /** `news` overrides fields of its Hello. */
+  connect(term: Term, news?: Partial<Hello>): Promise<void>
   disconnect(): void
   isConnected(): boolean
   /** Whether it has a change to report. */
@@ -176,7 +178,7 @@ export function createTestAgent(
     desired: () => desired,
     hasNews: () => hasNews && link !== undefined,
     isConnected: () => link !== undefined,
-    async connect(term) {
+    async connect(term, news) {
       const session = term.dispatcher.accept({
         node,
         address: '',
@@ -198,6 +200,7 @@ export function createTestAgent(
         takesDeltas: true,
         opensConsoles: true,
         ...(capabilities.includes('transfer') && { transferAddress: '198.18.0.1' }),
+        ...news,
       })
 
       await session.receive({ type: 'hello', hello })

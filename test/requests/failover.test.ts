@@ -1,5 +1,6 @@
 /** When a VM that has lost DRBD quorum restarts on another node. The clock is simulated. */
 import { describe, expect, it, onTestFinished } from 'vitest'
+import type { TestAgent } from './agent.ts'
 import { startCluster } from './cluster.ts'
 import { vm } from './examples.ts'
 
@@ -59,6 +60,8 @@ async function startScene({
     },
   }
 }
+
+type Scene = Awaited<ReturnType<typeof startScene>>
 
 describe('on an offline node', () => {
   it.each([
@@ -187,5 +190,34 @@ describe('on an online node', () => {
 
     await cluster.connect([home])
     expect(guests()).toEqual([move.toNode])
+  })
+})
+
+describe('a node with a full system disk', () => {
+  async function setDisk({ cluster }: Scene, agent: TestAgent, full: boolean): Promise<void> {
+    agent.disconnect()
+    await agent.connect(cluster.term(), { systemDiskProblem: { full, message: 'ENOSPC' } })
+  }
+
+  it.each([0, 1])('is passed over in a failover (peer %d)', async (index) => {
+    const scene = await startScene()
+    await setDisk(scene, scene.peers[index]!, true)
+    await scene.stopAgent()
+    scene.cutReplication()
+    await scene.expectFailoverAfter(30)
+    expect(scene.status().node).toBe(scene.peers[1 - index]!.node)
+  })
+
+  it('gets a waiting VM as soon as it has some space', async () => {
+    const scene = await startScene()
+    for (const peer of scene.peers) await setDisk(scene, peer, true)
+    await scene.stopAgent()
+    scene.cutReplication()
+    await scene.cluster.wait(60)
+    expect(scene.peers.filter(({ guests }) => guests.size > 0)).toEqual([])
+
+    await setDisk(scene, scene.peers[1]!, false)
+    await scene.cluster.wait(40)
+    expect(scene.peers[1]!.guests.size).toBe(1)
   })
 })

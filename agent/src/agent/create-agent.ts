@@ -8,7 +8,13 @@
 import { KeelsonError } from '@keelson/shared/errors'
 import type { Logger } from '@keelson/shared/logging'
 import type { Hello, ObservedReplica } from '@keelson/shared/model'
-import { type Clock, createSteadyClock, type LoopStatus, type Rng } from '@keelson/shared/runtime'
+import {
+  type Clock,
+  createSteadyClock,
+  type LoopStatus,
+  type Rng,
+  startReconcileLoop,
+} from '@keelson/shared/runtime'
 import {
   type ConnectionLimits,
   type Session,
@@ -32,6 +38,7 @@ import {
 } from '../storage/volumes/index.ts'
 import { deferInventory } from './deferred-inventory.ts'
 import type { InventorySource } from './inventory-source.ts'
+import { createSystemDisk, type DiskSpace } from './system-disk.ts'
 
 /** The node's fields of the Hello message, except those that come from the ledger. */
 export type NodeFacts = Omit<Hello, 'node' | 'ledgerGeneration' | 'clusterId'>
@@ -53,6 +60,8 @@ export interface AgentDeps extends StepTools {
   readonly findHolders?: (kernelDevice: string) => Promise<readonly string[]>
   /** Where the volumes' device links are. Absent where volumes are not real devices. */
   readonly deviceDirectory?: string
+  /** Measures the file system of the data directory. Absent on simulated nodes. */
+  readonly diskSpace?: () => Promise<DiskSpace>
   /** Absent where pools cannot be encrypted. */
   readonly poolKeys?: PoolKeys
   /** VM consoles; absent if the node has none. */
@@ -90,6 +99,7 @@ export interface Agent {
 
 /** How often a heartbeat includes metrics. */
 const METRICS_MS = 15_000
+const DISK_SPACE_MS = 5_000
 
 /** Starts an agent, which manages its node immediately and connects as soon as it can. */
 export function createAgent(deps: AgentDeps): Agent {
@@ -144,16 +154,31 @@ export function createAgent(deps: AgentDeps): Agent {
     steady,
   )
 
+  const { diskSpace } = deps
+  const systemDisk = createSystemDisk()
+  const diskWatch =
+    diskSpace &&
+    startReconcileLoop({
+      name: 'system-disk',
+      clock: steady,
+      rng,
+      periodMs: DISK_SPACE_MS,
+      pass: async () => systemDisk.noteSpace(await diskSpace()),
+      onError: (err) => log.warn({ err }, 'cannot measure the system disk'),
+    })
+
   const content: SessionContent = {
     hello() {
       const { clusterId = '', generation = 0 } = ledger.current() ?? {}
       const itemKinds = reconciler.itemKinds()
       const hypervisor = reconciler.hypervisor()
+      const systemDiskProblem = systemDisk.problem()
       const own = {
         node,
         ledgerGeneration: generation,
         clusterId,
         ...(hypervisor && { hypervisor }),
+        ...(systemDiskProblem && { systemDiskProblem }),
       }
 
       return { ...facts, ...own, ...(itemKinds.length > 0 && { itemKinds }) }
@@ -162,7 +187,7 @@ export function createAgent(deps: AgentDeps): Agent {
     stored: () => ledger.current() && summarizeStoredState(ledger.current()!),
     async store(desired) {
       const teller = session?.status().sessions
-      await ledger.store(desired)
+      await systemDisk.noteWrite(ledger.store(desired))
       toldBy = teller
       updateAliases()
       log.debug({ generation: desired.generation }, 'desired document stored')
@@ -242,7 +267,7 @@ export function createAgent(deps: AgentDeps): Agent {
     ended: started.ended,
     async stop() {
       started.stop()
-      await Promise.all([reconciler.stop(), inventory.stop(), linking])
+      await Promise.all([reconciler.stop(), inventory.stop(), diskWatch?.stop(), linking])
     },
   }
 }

@@ -67,6 +67,7 @@ import { createLoggedRunner } from './logged-runner.ts'
 import { AGENT_VERSION, readNodeFacts } from './node-facts.ts'
 import { openNodeStorage } from './node-storage.ts'
 import { prepareRuntimeDirectory } from './runtime-directory.ts'
+import { readDiskSpace } from './system-disk.ts'
 import { releaseDrbdAtShutdown } from './talos-shutdown.ts'
 
 /** Dependencies that the process provides to its agent. */
@@ -215,6 +216,7 @@ async function assemble(options: RunOptions, deps: NodeAgentDeps): Promise<Agent
     makeFilesystem: (device, type, call) => ensureFilesystem(runner, device, type, call),
     deviceDirectory,
     findHolders,
+    diskSpace: () => readDiskSpace(dataDirectory),
     poolKeys,
     consoles: {
       ...withSshRelay(openConsoles(options.vmsDirectory), dialSsh, (err) =>

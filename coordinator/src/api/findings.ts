@@ -15,6 +15,7 @@ export function collectFindings(
   if (whole) return []
 
   const { members, missing } = locateControlPlane(pipeline.state, store)
+  const { freeBytes, location: path } = store
   return findingsOf(pipeline.state, {
     ...times,
     members,
@@ -22,6 +23,8 @@ export function collectFindings(
     isScraped: isScraped?.(),
     layerAbsentSince: layers.absentSince?.(),
     missingCoordinators: missing,
+    storeDisk: freeBytes === undefined ? undefined : { path, freeBytes },
+    clockAheadMs: (node) => dispatcher.presence(node)?.clockAheadMs,
     separateClusters: store.separateClusters,
     syncFaults: dispatcher.faults(),
     controllers: controllers.status(),

@@ -40,6 +40,8 @@ export interface NodePresence {
   readonly cutOffAt?: number | undefined
   readonly appliedGeneration: number
   readonly readings: HardwareReadings | undefined
+  /** How far its clock was ahead at the last heartbeat, while it is connected. */
+  readonly clockAheadMs?: number | undefined
 }
 
 /** The context needed to present records in the API. */

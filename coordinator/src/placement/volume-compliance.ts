@@ -36,6 +36,7 @@ const ADMISSION_ONLY_RULES: ReadonlySet<string> = new Set([
   'taint',
   'hardware',
   'memory-sound',
+  'system-disk',
   'replication',
   'pool-ready',
   'pool-sound',

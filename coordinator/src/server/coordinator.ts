@@ -71,7 +71,7 @@ export async function startCoordinator(deps: CoordinatorDeps): Promise<Coordinat
     const opened = await openEndpoints(
       deps,
       state,
-      createTermSelector(() => terms, recall),
+      createTermSelector(() => terms, recall, data.path),
       {
         ask,
         commits,

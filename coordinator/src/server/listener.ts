@@ -35,6 +35,7 @@ import {
 import { authenticate } from '../auth/authentication.ts'
 import type { ClientTrust, Keyring } from '../auth/authority/index.ts'
 import type { CoordinatorDeps } from './dependencies.ts'
+import { withFullDisk } from './full-disk.ts'
 import type { LastKnownTerm } from './last-known-state.ts'
 import type { Terms } from './terms.ts'
 
@@ -68,6 +69,7 @@ export type TermSelector = (header?: CallContext['header']) => Term
 export function createTermSelector(
   terms: () => Terms | undefined,
   recall: LastKnownTerm,
+  dataDirectory: string,
 ): TermSelector {
   return (header) => {
     try {
@@ -79,7 +81,7 @@ export function createTermSelector(
       return leading.current()
     } catch (error) {
       const term = header?.(LAST_KNOWN_HEADER) === undefined ? undefined : recall()
-      if (term === undefined) throw error
+      if (term === undefined) throw withFullDisk(error, dataDirectory)
       return term
     }
   }

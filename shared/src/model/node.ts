@@ -20,6 +20,13 @@ export function isPlatformReady(labels: Readonly<Record<string, string>>, bootId
 /** Node label of the failure domain used where a class names none. */
 export const RACK_LABEL = 'topology.kubernetes.io/rack'
 
+/** A node has this condition, set to False, while its system disk has a problem. */
+export const SYSTEM_DISK_CONDITION = 'SystemDiskOk'
+/** Reason of `SYSTEM_DISK_CONDITION`: the agent cannot store changes, or is about to fail to. */
+export const SYSTEM_DISK_FULL = 'SystemDiskFull'
+/** Reason of `SYSTEM_DISK_CONDITION`: little space is left. */
+export const SYSTEM_DISK_LOW = 'SystemDiskLow'
+
 /** Whether a node's `status.os` names Talos Linux. */
 export function isTalos(os: string | undefined): boolean {
   return os?.startsWith('Talos (') ?? false

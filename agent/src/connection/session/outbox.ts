@@ -29,14 +29,15 @@ export function createOutbox(content: SessionContent, welcome: Welcome): Outbox 
   let sentApplied: number | undefined
   let beatDue = false
 
-  function heartbeat(): AgentMessage[] {
+  function heartbeat(now: number): AgentMessage[] {
     const ledgerGeneration = content.ledgerGeneration()
     if (!beatDue && ledgerGeneration <= sentGeneration) return []
 
     const readings = beatDue ? content.freshMetrics() : undefined
+    const time = beatDue && { sentAt: now }
     beatDue = false
     sentGeneration = ledgerGeneration
-    return [{ type: 'heartbeat', ledgerGeneration, ...(readings && { readings }) }]
+    return [{ type: 'heartbeat', ledgerGeneration, ...time, ...(readings && { readings }) }]
   }
 
   function inventory(): AgentMessage[] {
@@ -84,7 +85,7 @@ export function createOutbox(content: SessionContent, welcome: Welcome): Outbox 
       const report = observed(now)
       // What was carried out was stored: the report says so, and no heartbeat need say it too.
       if (report.length > 0) sentGeneration = Math.max(sentGeneration, sentApplied ?? 0)
-      return [...heartbeat(), ...inventory(), ...report]
+      return [...heartbeat(now), ...inventory(), ...report]
     },
     beat() {
       beatDue = true

@@ -199,8 +199,8 @@ describe("the agent's session with the coordinator", () => {
     inside.readings = { node: 'n1', collectedAt: 1, ...NO_METRICS }
     await clock.advance(4_000)
     expect(take()).toEqual([
-      { type: 'heartbeat', ledgerGeneration: 0, readings: expect.anything() },
-      { type: 'heartbeat', ledgerGeneration: 0 },
+      { type: 'heartbeat', ledgerGeneration: 0, sentAt: 2_000, readings: expect.anything() },
+      { type: 'heartbeat', ledgerGeneration: 0, sentAt: 4_000 },
     ])
     session.stop()
   })

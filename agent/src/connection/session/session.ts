@@ -311,6 +311,6 @@ function checkWelcome(message: CoordinatorMessage, clusterId: string): Welcome {
 /** Codes that need a person. */
 const LOUD: ReadonlySet<Code> = new Set<Code>(['PERMISSION_DENIED', 'UNAUTHENTICATED', 'ABORTED'])
 
-function changingPartOf({ hypervisor, itemKinds }: Hello): object {
-  return { hypervisor, itemKinds }
+function changingPartOf({ hypervisor, itemKinds, systemDiskProblem }: Hello): object {
+  return { hypervisor, itemKinds, systemDiskProblem }
 }

@@ -7,6 +7,7 @@ const RULES: Readonly<Record<string, string>> = {
   taint: 'Taints are tolerated',
   hardware: 'Hardware fits',
   'memory-sound': 'Memory is healthy',
+  'system-disk': 'System disk has space',
   'capacity-known': 'Capacity is known',
   hypervisor: 'Runs VMs',
   architecture: 'Same architecture',

@@ -211,6 +211,7 @@ function noteHeartbeat(
     log.add(session.link.node, session.lastSeenAt, heartbeat.readings)
   }
 
+  if (heartbeat.sentAt !== undefined) session.clockAheadMs = heartbeat.sentAt - session.lastSeenAt
   if (session.lastSeenAt - session.sentAt >= REMEMBERED_MS) session.sent = undefined
 
   session.ledgerGeneration = heartbeat.ledgerGeneration
@@ -233,7 +234,8 @@ function presenceOf(
   const connected = session !== undefined && !session.over
   const appliedGeneration = session?.appliedGeneration ?? 0
   const { cutOffAt, readings } = session ?? {}
-  return { connected, lastSeenAt, appliedGeneration, readings, cutOffAt }
+  const clockAheadMs = connected ? session.clockAheadMs : undefined
+  return { connected, lastSeenAt, appliedGeneration, readings, cutOffAt, clockAheadMs }
 }
 
 function endAll(

@@ -48,6 +48,8 @@ export interface Session {
   /** The confirmed deletions that may still be in the agent's desired state, by volume UID. */
   readonly absentReplicas: Map<string, ObservedReplica>
   readings: HardwareReadings | undefined
+  /** How far the node's clock was ahead at its last periodic heartbeat. */
+  clockAheadMs?: number
   readonly takesDeltas: boolean
   readonly tellsHolders: boolean
   readonly opensConsoles: boolean

@@ -5,6 +5,7 @@ import {
   type PlacementRules,
   parseSelector,
   SOUND_CONDITION,
+  SYSTEM_DISK_FULL,
   type Taint,
   type Toleration,
 } from '@keelson/shared/model'
@@ -94,6 +95,17 @@ export function nodeRules({ nodes }: FleetView, tolerations: readonly Toleration
         const conditions = nodes[node]?.status.conditions
         const health = conditions?.find(({ type }) => type === SOUND_CONDITION)
         return health?.status === 'False' ? health.message : null
+      },
+    },
+    {
+      // An agent acts only on a desired state that it has stored.
+      name: 'system-disk',
+      check(node) {
+        const full = nodes[node]?.status.conditions.find(
+          ({ reason }) => reason === SYSTEM_DISK_FULL,
+        )
+
+        return full ? `system disk is full or cannot be written: ${full.message}` : null
       },
     },
   ]

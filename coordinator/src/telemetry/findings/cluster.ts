@@ -22,6 +22,10 @@ export interface ControlPlaneStatus {
     readonly problem: string
     readonly node?: string | undefined
   }[]
+  /** The directory of the embedded store. */
+  readonly storeDisk?: { readonly path: string; readonly freeBytes: number } | undefined
+  /** How far a connected node's clock is ahead of this coordinator's. */
+  readonly clockAheadMs?: (node: string) => number | undefined
   /** Set if the store's endpoints belong to more than one etcd cluster. */
   readonly separateClusters?: string | undefined
   readonly missingCoordinators?: readonly {

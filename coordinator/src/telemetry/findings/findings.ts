@@ -10,6 +10,7 @@ import { backupFindings } from './backups.ts'
 import { type ExplainedGroup, explainFindings } from './causes.ts'
 import { type ControlPlaneStatus, clusterFindings } from './cluster.ts'
 import { convergenceFindings } from './convergence.ts'
+import { clockFinding, storeDiskFindings } from './hosts.ts'
 import { sharedImageFinding } from './images.ts'
 import { invalidRecords } from './invalid-records.ts'
 import { isolationFindings } from './isolation.ts'
@@ -55,8 +56,10 @@ export function findingsOf(state: StateView, around: ControlPlaneStatus): readon
   const diverged = convergenceFindings(state, around.divergenceTimes, around.now)
   const groups = [
     clusterShutdown(state, around.now),
+    ...storeDiskFindings(state, around),
     ...diverged,
     ...nodeFindings(state),
+    clockFinding(state, around),
     ...storageFindings(state),
     ...stalledOperationFindings(state),
     ...networkFindings(state),

@@ -3,3 +3,4 @@
 export type { UnreadyApp } from './apps.ts'
 export type { ControlPlaneStatus } from './cluster.ts'
 export * from './findings.ts'
+export { STORE_FULL_BYTES } from './hosts.ts'

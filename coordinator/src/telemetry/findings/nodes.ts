@@ -10,6 +10,7 @@ import {
 import { createCaseFinder, type FindingCase, failedConditionCase } from './cases.ts'
 import { type FindingGroup, withCases } from './finding-group.ts'
 import { hardwareCases } from './hardware.ts'
+import { systemDiskFindings } from './hosts.ts'
 
 const casesOfNodes = createCaseFinder<Node>((node) => {
   const { meta, status } = node
@@ -102,7 +103,7 @@ export function nodeFindings(state: StateView): readonly FindingGroup[] {
     ),
   }
 
-  return [...ofNodes, withoutAddress, ...ofHardware]
+  return [...systemDiskFindings(state), ...ofNodes, withoutAddress, ...ofHardware]
 }
 
 /** What was said of a state, for as long as that is as it was. */

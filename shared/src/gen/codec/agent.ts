@@ -93,6 +93,11 @@ export const holdersAnswerCodec = to.record<pb.HoldersAnswer, model.HoldersAnswe
   holders: to.texts,
 })
 
+export const systemDiskProblemCodec = to.record<pb.SystemDiskProblem, model.SystemDiskProblem>({
+  full: to.bool,
+  message: to.text,
+})
+
 export const helloCodec = to.record<pb.Hello, model.Hello>({
   node: to.text,
   agentVersion: to.text,
@@ -115,6 +120,7 @@ export const helloCodec = to.record<pb.Hello, model.Hello>({
   setsGuestPasswords: to.optional(to.bool),
   transferAddress: to.optional(to.text),
   hypervisor: to.optional(nodeHypervisorCodec),
+  systemDiskProblem: to.optional(systemDiskProblemCodec),
 })
 
 export const welcomeCodec = to.record<pb.Welcome, model.Welcome>({
@@ -127,6 +133,7 @@ export const welcomeCodec = to.record<pb.Welcome, model.Welcome>({
 export const heartbeatCodec = to.record<pb.Heartbeat, model.Heartbeat>({
   readings: to.optional(hardwareReadingsCodec),
   ledgerGeneration: to.int64,
+  sentAt: to.optional(to.time),
 })
 
 export const encryptedPoolCodec = to.record<pb.EncryptedPool, model.EncryptedPool>({

@@ -153,6 +153,14 @@ export interface HoldersAnswer {
   readonly holders: readonly string[]
 }
 
+/** A problem with the file system of the agent's data directory. */
+export interface SystemDiskProblem {
+  /** Whether it is full or cannot be written. Otherwise it is nearly full. */
+  readonly full: boolean
+  /** The error or the free space, with the path. */
+  readonly message: string
+}
+
 /** First message of a stream. */
 export interface Hello {
   /** Name of the host. */
@@ -200,6 +208,8 @@ export interface Hello {
   readonly transferAddress?: string
   /** Absent until the agent has probed libvirt. */
   readonly hypervisor?: NodeHypervisor
+  /** Absent if there is none. The agent opens a new session when this changes. */
+  readonly systemDiskProblem?: SystemDiskProblem
 }
 
 /** Answer to Hello. */
@@ -227,6 +237,8 @@ export interface Heartbeat {
    * next one while this one is carried out.
    */
   readonly ledgerGeneration: number
+  /** By the node's clock. Set in periodic heartbeats. */
+  readonly sentAt?: number
 }
 
 /** Location and settings of an encrypted pool. */

@@ -27,6 +27,7 @@ import { endDrain } from '../rebalance/operation-type.ts'
 import { deleteInventory } from './hardware.ts'
 import { withoutMaintenance } from './maintenance-mode.ts'
 import { isRevoked, readmitNode } from './revocation.ts'
+import { withSystemDisk } from './system-disk.ts'
 import { setWitness } from './witness.ts'
 
 /** Enrolls a node with a join token. Its certificate is signed only after this is durable. */
@@ -171,7 +172,7 @@ export function decideRecordHello(state: StateView, command: CommandOf<'RecordHe
     draft.touchNode(hello.node)
   }
 
-  const connected = withHello(node, hello, address)
+  const connected = withSystemDisk(draft, withHello(node, hello, address), hello.systemDiskProblem)
   checkCanEncrypt(state, connected)
   putPhase(draft, connected, 'Online', 'the agent is connected')
   return draft.decision({ name: hello.node })
