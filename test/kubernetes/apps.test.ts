@@ -228,7 +228,7 @@ itWithPostgres('limits the pods of an app to the rules of its security group', a
 
   const told = await shows(/Resolved/, 'get', 'sg', 'sg-e2e', ...IN, ...conditions)
   expect(told).toContain('there is no Kubernetes web, no SecurityGroup sg-frontend-e2e')
-  expect(await kubectl('get', 'pod', 'stranger', ...IN, ...LABELS)).toBe('')
+  await shows(/^{"keelson.io\/groups-checked":""}$/, 'get', 'pod', 'stranger', ...IN, ...LABELS)
   expect(await kubectl('get', 'netpol', ...IN, '-o', 'name')).toMatch(/securitygroup-sg-e2e$/m)
 })
 

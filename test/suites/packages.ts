@@ -26,6 +26,7 @@ const SWITCHES = ['agent/src/hardware', 'agent/src/networks', ...OVN, ...GUESTS]
 const TUNNELS = ['test/networks', 'test/bench/transit']
 /** Tests on the Kubernetes node with real pods. */
 const PODS = ['test/kubernetes/node']
+const POD_ISOLATION = 'test/kubernetes/pod-isolation'
 const TENANT_CLUSTER = 'test/kubernetes/operators/tenant-cluster'
 const DKMS = 'test/lab/scenarios/dkms'
 const TALOS_INIT = 'test/talos/init'
@@ -100,7 +101,7 @@ const INTEGRATION_TOOLS: readonly Tool[] = [
   ['strace', 'strace', ['test/networks/vm-ports']],
   ['faketime', 'faketime', ['test/chaos']],
   ['systemd-nspawn', 'systemd-container', ['test/lab/containers']],
-  ['socat', 'socat', ['test/kubernetes/operators/bundles', 'test/lab/uml']],
+  ['socat', 'socat', ['test/kubernetes/operators/bundles', POD_ISOLATION, 'test/lab/uml']],
   ['dpkg-scanpackages', 'dpkg-dev', [DKMS]],
   ['expect', 'expect', [DKMS]],
   ['gpg', 'gnupg', [DKMS]],
@@ -114,7 +115,7 @@ const INTEGRATION_TOOLS: readonly Tool[] = [
   ['iperf3', 'iperf3', ['test/bench/networks']],
   // Guests boot with it, and have no libraries.
   ['busybox', 'busybox-static', [TALOS_GUEST, ...SWITCHES, ...PODS, DKMS, 'test/lab/uml']],
-  ['nft', 'nftables', ['test/networks']],
+  ['nft', 'nftables', ['test/networks', POD_ISOLATION]],
   ['socat', 'socat', TUNNELS],
   ['wg', 'wireguard-tools', TUNNELS],
   ['wireguard-go', 'wireguard-go', TUNNELS],
@@ -131,7 +132,8 @@ const INTEGRATION_TOOLS: readonly Tool[] = [
   ['containerd', 'containerd', PODS],
   ['crun', 'crun', PODS],
   ['curl', 'curl', PODS],
-  ['iptables', 'iptables', PODS],
+  ['ipset', 'ipset', [POD_ISOLATION]],
+  ['iptables', 'iptables', [...PODS, POD_ISOLATION]],
   ['mmdebstrap', 'mmdebstrap', [...PODS, 'test/lab/containers', 'test/lab/uml']],
   ['openssl', 'openssl', [...PODS, 'test/lab/scenarios/talos-etcd']],
   ['busybox', 'busybox-static', [TALOS_INIT]],

@@ -71,8 +71,11 @@ export function networkTests(): void {
     const nodes = [22, 179, 2379, 2480, 7443, 10_250].map((port) => `192.0.2.11 ${port}`)
     nodes.push('192.0.2.12 22', '10.244.0.1 22', '192.0.2.200 5432')
 
-    await expectReach('bank', [bank, farBank], [shop, shared, child, database, ...nodes])
-    await expectReach('shop', [shop, child, database, '192.0.2.13 22'], [bank, farBank, ...nodes])
+    const server = '192.0.2.13 22'
+    await expectReach('bank', [bank, farBank], [shop, shared, child, database, server, ...nodes])
+
+    await keelson('cluster settings set network.tenant-lan-access=192.0.2.13:22')
+    await expectReach('shop', [shop, child, database, server], [bank, farBank, ...nodes])
     await expectReach('shop-dev', [shared], [shop, bank, farBank, database, ...nodes])
 
     expect(await pings('bank', '192.0.2.13')).toBe(true)

@@ -13,7 +13,7 @@ import {
   tenantNameOf,
 } from '../../cluster/index.ts'
 import type { Controller } from '../../controllers/index.ts'
-import { cachedRequest, discoverKinds } from '../app/index.ts'
+import { discoverKinds } from '../app/index.ts'
 import {
   APPS_GROUP,
   appKind,
@@ -24,7 +24,7 @@ import type { ControllerContext } from '../context.ts'
 import { createApplier } from '../kubevirt/index.ts'
 import { watchPods } from '../pod/index.ts'
 import { isManagedByKeelson } from '../published/index.ts'
-import { NETWORK_POLICIES } from '../tenant/index.ts'
+import { NETWORK_POLICIES, SURROUNDINGS_KEY, watchSurroundings } from '../tenant/index.ts'
 import { CILIUM_POLICIES, ciliumPolicies } from './cilium.ts'
 import {
   appliedCondition,
@@ -37,7 +37,7 @@ import { KIND, type SecurityGroup } from './definition.ts'
 import { namespaceOfKey } from './members.ts'
 import { GROUP_NAME_LABEL, isForeign } from './meta.ts'
 import { ciliumOnlyFields, standardNetworkPolicies } from './network-policy.ts'
-import { asNetwork, memberLabel, referencedGroupsAndApps, restrictedDirections } from './rules.ts'
+import { memberLabel, referencedGroupsAndApps, restrictedDirections } from './rules.ts'
 
 /** Keeps a group until its members have lost its labels: without policies they would be closed. */
 const { hold, isHeld, letGo } = finalizerNamed('keelson.io/security-group')
@@ -50,19 +50,14 @@ const AGAIN_MS = 15_000
 /** How often policies are checked for external changes. */
 const PERIOD_MS = 60_000
 
-const ENDPOINTS: ObjectKind = {
-  apiVersion: 'discovery.k8s.io/v1',
-  kind: 'EndpointSlice',
-  plural: 'endpointslices',
-  namespaced: true,
-}
-
 /** Creates the controller; its keys are those of SecurityGroups. */
 export function createSecurityGroupController(world: ControllerContext): Controller {
   const { api, cluster, now, objects } = world
   const groups = objects<SecurityGroup>(KIND)
   const pods = watchPods(world)
   const apply = createApplier(world)
+  const surroundings = watchSurroundings(world)
+  let lookAtAll = (): void => undefined
   const toldAt = new Map<string, number>()
 
   const labelled = (kind: ObjectKind, namespace: string, labelSelector: string) =>
@@ -78,10 +73,9 @@ export function createSecurityGroupController(world: ControllerContext): Control
       ({ kind }) => kind === CILIUM_POLICIES.kind,
     )
 
-    const around = {
-      ancestors: ancestorNamespaces(namespace),
-      apiServers: await apiServersOf(world),
-    }
+    const ancestors = ancestorNamespaces(namespace)
+    const { apiServers, egress } = await surroundings.current()
+    const around = { ancestors, apiServers, lan: ancestors.length > 0 ? egress : undefined }
 
     const policies = isCilium ? ciliumPolicies(group) : standardNetworkPolicies(group, around)
     const kind = isCilium ? CILIUM_POLICIES : NETWORK_POLICIES
@@ -162,6 +156,11 @@ export function createSecurityGroupController(world: ControllerContext): Control
         }
       }
 
+      lookAtAll = () => {
+        for (const key of groups.all().keys()) look(key)
+      }
+
+      look(SURROUNDINGS_KEY)
       groups.onChange((key) => {
         // Groups that refer to this one must see its creation or deletion.
         lookIn(namespaceOfKey(key))
@@ -171,6 +170,8 @@ export function createSecurityGroupController(world: ControllerContext): Control
       cluster.tenants.onChange((name) => lookIn(namespaceOf(name)))
     },
     async reconcile(key) {
+      if (key === SURROUNDINGS_KEY) return surroundings.poll(lookAtAll)
+
       await groups.listed
       const group = groups.all().get(key)
       if (!group) {
@@ -203,21 +204,3 @@ export function createSecurityGroupController(world: ControllerContext): Control
 }
 
 const NOTHING = { members: null, limits: null }
-
-/** Addresses of the API server, as networks of one address. */
-async function apiServersOf(world: ControllerContext): Promise<readonly string[]> {
-  const query = { labelSelector: 'kubernetes.io/service-name=kubernetes' }
-  const slices = await cachedRequest(world, 'addresses of the API server', () =>
-    world.api.list<Slice>(ENDPOINTS, { namespace: 'default', query }),
-  )
-
-  const addresses = slices.flatMap(({ endpoints }) =>
-    (endpoints ?? []).flatMap((one) => one.addresses),
-  )
-
-  return addresses.toSorted().map(asNetwork)
-}
-
-interface Slice extends KubeObject {
-  readonly endpoints?: readonly { readonly addresses: readonly string[] }[] | null
-}

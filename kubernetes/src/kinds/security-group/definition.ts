@@ -1,16 +1,9 @@
 /** The CustomResourceDefinition and types of SecurityGroup. */
-import {
-  type AppObject,
-  appDefinition,
-  appKind,
-  readyPath,
-  type Schema,
-  SDN_GROUP,
-} from '../apps-group/index.ts'
-import type { Direction } from '../tenant/index.ts'
+import { type AppObject, appDefinition, readyPath, type Schema } from '../apps-group/index.ts'
+import { type Direction, SECURITY_GROUPS } from '../tenant/index.ts'
 
 /** Security groups. */
-export const KIND = appKind('SecurityGroup', 'securitygroups', SDN_GROUP)
+export const KIND = SECURITY_GROUPS
 
 /** An app, whose pods are meant. */
 export interface AppReference {

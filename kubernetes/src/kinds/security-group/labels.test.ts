@@ -13,7 +13,9 @@ const group = (
   ...(limits && { status: { limits } }),
 })
 
+const CHECKED = { 'keelson.io/groups-checked': '' }
 const app = {
+  ...CHECKED,
   'apps.cozystack.io/application.group': 'apps.cozystack.io',
   'apps.cozystack.io/application.kind': 'Postgres',
   'apps.cozystack.io/application.name': 'db',
@@ -32,7 +34,7 @@ it("labels a pod as a member of a security group only after the group's network 
 
   // Without policies they would be closed to everybody.
   expect(labelChange({}, DB, [group('a', undefined)])).toEqual(app)
-  expect(labelChange({}, undefined, [group('a', ['ingress'])])).toBeUndefined()
+  expect(labelChange({}, undefined, [group('a', ['ingress'])])).toEqual(CHECKED)
 })
 
 it('removes from a pod only the labels of security groups that no longer apply to it', () => {

@@ -2,7 +2,7 @@
  * Computes the pod labels by which the network policies of SecurityGroups select their members.
  * Only Keelson sets or removes the group labels.
  */
-import { type Direction, limitLabel } from '../tenant/index.ts'
+import { type Direction, GROUPS_CHECKED, limitLabel } from '../tenant/index.ts'
 import type { AppReference, SecurityGroup } from './definition.ts'
 import { APP_PREFIX, appLabels, type Labels, MEMBER_PREFIX, memberLabel } from './rules.ts'
 
@@ -26,6 +26,9 @@ export function labelChange(
   const own = app && appLabels(app)
   const wanted: Record<string, string> = { ...own }
   for (const { metadata, spec, status } of groups) {
+    // In the same write as its memberships, so that a member is never open.
+    wanted[GROUPS_CHECKED] = ''
+
     const { limits } = status ?? {}
     const isMember = own && spec.attachments?.some((one) => isSame(appLabels(one), own))
     if (!isMember || !limits || metadata.deletionTimestamp) continue

@@ -2,8 +2,17 @@
  * Translates SecurityGroups to standard NetworkPolicies. Rules that these cannot express allow no
  * traffic, and are reported.
  */
+import type { Destination } from '@keelson/shared/ip'
+import type { TenantEgress } from '@keelson/shared/model'
 import { digestOf, type KubeObject } from '../../api-server/index.ts'
-import { type Direction, servedPeers, TO_API_SERVER } from '../tenant/index.ts'
+import {
+  ALL_PODS,
+  confinedRules,
+  type Direction,
+  EVERYWHERE,
+  servedPeers,
+  TO_API_SERVER,
+} from '../tenant/index.ts'
 import type { SecurityGroup } from './definition.ts'
 import { policyMetadata } from './meta.ts'
 import {
@@ -21,8 +30,9 @@ import {
 export interface PolicyContext {
   /** Namespaces of the tenants above, whose services are always reached. */
   readonly ancestors: readonly string[]
-  /** Addresses of the API server. */
-  readonly apiServers: readonly string[]
+  readonly apiServers: readonly Destination[]
+  /** What the group cannot open; undefined if its tenant may reach everything. */
+  readonly lan?: TenantEgress | undefined
 }
 
 const SIDES = { ingress: 'from', egress: 'to' } as const
@@ -57,7 +67,7 @@ export function standardNetworkPolicies(
     }),
     ...(isOut && {
       egress: [
-        ...egress.map(allowedEgress).flatMap((one) => rulesFor('egress', one)),
+        ...egress.map(allowedEgress).flatMap((one) => egressRules(one, around.lan)),
         DNS,
         ...servedPeers(around).map((peer) => ({ to: [peer] })),
       ],
@@ -74,7 +84,13 @@ export function standardNetworkPolicies(
       ),
     )
 
-  const toApiServer = { egress: [{ to: around.apiServers.map(network) }] }
+  const toApiServer = {
+    egress: around.apiServers.map(({ cidr, port }) => ({
+      to: [network(cidr)],
+      ports: [{ port, protocol: 'TCP' }],
+    })),
+  }
+
   return [
     policy('', {}, rules),
     ...ownApp,
@@ -89,6 +105,20 @@ export function ciliumOnlyFields({ spec: { egress = [] } }: SecurityGroup): read
   return egress.flatMap(({ toFQDNs = [] }, index) =>
     toFQDNs.length > 0 ? [`spec.egress[${index}].toFQDNs`] : [],
   )
+}
+
+function egressRules(traffic: AllowedTraffic, lan: TenantEgress | undefined): object[] {
+  if (!lan) return rulesFor('egress', traffic)
+
+  const { cidrs, domains, pods } = traffic
+  const ports = traffic.ports.flat().flatMap(portsFor)
+  const isToAll = cidrs.length + domains.length + pods.length === 0 && ports.length > 0
+  if (isToAll) {
+    return [{ to: [ALL_PODS], ports }, ...confinedRules({ cidrs: EVERYWHERE, ports }, lan)]
+  }
+
+  const toPods = pods.length > 0 ? rulesFor('egress', { ...traffic, cidrs: [] }) : []
+  return [...toPods, ...confinedRules({ cidrs, ports }, lan)]
 }
 
 function rulesFor(direction: Direction, { cidrs, domains, pods, ports }: AllowedTraffic): object[] {

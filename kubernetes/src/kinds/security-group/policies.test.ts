@@ -14,7 +14,7 @@ const cilium = (spec: SecurityGroup['spec']): any => ciliumPolicies(groupOf(spec
 const plain = (spec: SecurityGroup['spec']): any[] => [
   ...standardNetworkPolicies(groupOf(spec), {
     ancestors: ['tenant-root'],
-    apiServers: ['192.0.2.1/32'],
+    apiServers: [{ cidr: '192.0.2.1/32', port: 6443 }],
   }),
 ]
 
@@ -136,7 +136,9 @@ it('omits an FQDN rule from a standard NetworkPolicy, so that its traffic stays 
 
   // A rule without a peer would allow every destination.
   for (const { to } of toServices) expect(to).toHaveLength(1)
-  expect(toApiServer.spec.egress).toEqual([{ to: [{ ipBlock: { cidr: '192.0.2.1/32' } }] }])
+  expect(toApiServer.spec.egress).toEqual([
+    { to: [{ ipBlock: { cidr: '192.0.2.1/32' } }], ports: [{ port: 6443, protocol: 'TCP' }] },
+  ])
   expect(ciliumOnlyFields(groupOf({ egress }))).toEqual(['spec.egress[0].toFQDNs'])
 })
 

@@ -4,6 +4,7 @@
  */
 import { finalizerNamed, NAMESPACES } from '../../api-server/index.ts'
 import {
+  isTenantNamespace,
   namespaceOf,
   onSuspensionChange,
   ROOT_NAMESPACE,
@@ -24,6 +25,7 @@ import {
   suspendedCondition,
 } from './conditions.ts'
 import { KIND } from './definition.ts'
+import { watchGroupLimits } from './group-limits.ts'
 import { findDomainConflict, namespaceOfTenant, resolveTenant, type Tenant } from './hierarchy.ts'
 import { tenantLabel } from './namespace.ts'
 import { createTenantProvisioner } from './provision.ts'
@@ -32,6 +34,7 @@ import type { GrantQuota } from './quota.ts'
 import { isRecordManagedBy, syncTenantRecord } from './record.ts'
 import { advanceTenantDeletion } from './remove.ts'
 import { toObjectSpec } from './spec.ts'
+import { SURROUNDINGS_KEY, watchSurroundings } from './surroundings.ts'
 
 /** Keeps the object until what it stands for is gone. */
 const { hold, isHeld, letGo } = finalizerNamed('keelson.io/tenant')
@@ -45,7 +48,13 @@ export function createTenantController(world: ControllerContext, grant: GrantQuo
   const { api, cluster, objects } = world
   const tenants = objects<Tenant>(KIND)
   const settler = createTenantProvisioner(world, grant)
+  const surroundings = watchSurroundings(world)
+  const groupLimits = watchGroupLimits(world)
   let look: (key: string) => void = () => undefined
+
+  function lookAtAll(): void {
+    for (const key of tenants.all().keys()) look(key)
+  }
 
   async function keep(tenant: Tenant): Promise<number> {
     const seat = resolveTenant(tenant, tenants.all())
@@ -74,7 +83,14 @@ export function createTenantController(world: ControllerContext, grant: GrantQuo
     const isThere = !refusal || (record !== undefined && isRecordManagedBy(record, tenant))
 
     const [suspension] = suspensionsOf(cluster, namespace)
-    const resolved = { ...seat, host, suspendedFrom: suspension && namespaceOf(suspension.tenant) }
+    const resolved = {
+      ...seat,
+      host,
+      suspendedFrom: suspension && namespaceOf(suspension.tenant),
+      surroundings: await surroundings.current(),
+      groupLimits: await groupLimits.in(namespace),
+    }
+
     const problem = isThere ? await settler.settle(resolved, lookBelow) : undefined
 
     const taken = clash && domainTakenCondition(seat.host, clash)
@@ -102,8 +118,10 @@ export function createTenantController(world: ControllerContext, grant: GrantQuo
     follow(lookAt) {
       look = lookAt
       look(tenantObjectKey(ROOT_NAMESPACE))
-      onSuspensionChange(cluster, () => {
-        for (const key of tenants.all().keys()) look(key)
+      look(SURROUNDINGS_KEY)
+      onSuspensionChange(cluster, lookAtAll)
+      groupLimits.onChange((namespace) => {
+        if (isTenantNamespace(namespace)) look(tenantObjectKey(namespace))
       })
       tenants.onChange((key) => {
         look(key)
@@ -112,6 +130,8 @@ export function createTenantController(world: ControllerContext, grant: GrantQuo
       })
     },
     async reconcile(key) {
+      if (key === SURROUNDINGS_KEY) return surroundings.poll(lookAtAll)
+
       await tenants.listed
       const tenant = tenants.all().get(key)
       if (!tenant) return key === tenantObjectKey(ROOT_NAMESPACE) ? makeRoot() : undefined

@@ -11,7 +11,9 @@ import {
   tenantObjectKey,
 } from '../../cluster/index.ts'
 import type { AppObject } from '../apps-group/index.ts'
+import type { Direction } from './network.ts'
 import type { EnforcedTenantSpec } from './spec.ts'
+import type { Surroundings } from './surroundings.ts'
 
 /** Services that one tenant runs for those below it. */
 export const INHERITED_SERVICES = ['etcd', 'gateway', 'ingress', 'monitoring', 'seaweedfs'] as const
@@ -40,6 +42,9 @@ export interface ResolvedTenant {
   readonly schedulingClass: string
   /** The namespace of the topmost suspended tenant, among this one and its ancestors. */
   readonly suspendedFrom?: string | undefined
+  readonly surroundings?: Surroundings
+  /** The directions that any of its security groups restricts. */
+  readonly groupLimits?: readonly Direction[]
 }
 
 /** Tenants by "namespace/name". */

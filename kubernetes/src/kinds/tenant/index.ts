@@ -15,13 +15,18 @@ import { createQuotaController, createQuotaGranter } from './quota.ts'
 import { TENANT_ROLES } from './roles.ts'
 import { createRootDomainController } from './root-domain.ts'
 
+export { SECURITY_GROUPS } from './group-limits.ts'
+export { confinedRules, EVERYWHERE } from './lan-rules.ts'
 export {
+  ALL_PODS,
   type Direction,
+  GROUPS_CHECKED,
   limitLabel,
   NETWORK_POLICIES,
   servedPeers,
   TO_API_SERVER,
 } from './network.ts'
+export { SURROUNDINGS_KEY, watchSurroundings } from './surroundings.ts'
 
 /** The kind, with all that belongs to it. */
 export const TENANT_MODULE: GroupKindModule = {

@@ -9,7 +9,8 @@ import type { Controller } from '../../controllers/index.ts'
 import type { ControllerContext } from '../context.ts'
 import { isManagedByKeelson, MANAGED_BY_LABEL } from '../published/index.ts'
 import { readSettings } from '../settings/index.ts'
-import { limitLabel, NETWORK_POLICIES } from './network.ts'
+import { watchGroupLimits } from './group-limits.ts'
+import { type Direction, NETWORK_POLICIES, unrestrictedPods } from './network.ts'
 
 const VM_ACCESS = 'keelson.io/vm-access'
 const POLL_MS = 5_000
@@ -72,15 +73,21 @@ async function sourceRanges({ api }: Cluster, tenant: string): Promise<readonly 
  * Gives each load balancer a NetworkPolicy for clients with private addresses, which the tenant's
  * own policies take for pods. It needs the setting `podSubnet`, which `platform install` writes.
  */
-export function createLoadBalancerPolicyController({
-  api,
-  objects,
-}: ControllerContext): Controller {
+export function createLoadBalancerPolicyController(world: ControllerContext): Controller {
+  const { api, objects } = world
   const services = objects<Service>(SERVICES)
+  const groupLimits = watchGroupLimits(world)
 
   return {
     name: 'load-balancer-policies',
-    follow: (look) => services.onChange(look),
+    follow(look) {
+      services.onChange(look)
+      groupLimits.onChange((namespace) => {
+        for (const [key, { metadata, spec }] of services.all()) {
+          if (metadata.namespace === namespace && spec.type === 'LoadBalancer') look(key)
+        }
+      })
+    },
     async reconcile(key) {
       const service = services.all().get(key)
       if (!service || !isOfTenant(service)) return undefined
@@ -88,7 +95,8 @@ export function createLoadBalancerPolicyController({
       const podSubnet = service.spec.type === 'LoadBalancer' && (await readSettings(api)).podSubnet
       // Without a selector, the policy would open all of the tenant's pods.
       if (podSubnet && service.spec.selector) {
-        await api.apply(NETWORK_POLICIES, policyOf(service, podSubnet))
+        const limits = await groupLimits.in(service.metadata.namespace!)
+        await api.apply(NETWORK_POLICIES, policyOf(service, podSubnet, limits))
         return undefined
       }
 
@@ -103,12 +111,16 @@ function isOfTenant({ metadata }: Service): boolean {
   return metadata.namespace!.startsWith('tenant-')
 }
 
-function policyOf({ metadata, spec }: Service, podSubnet: string): KubeObject & { spec: object } {
+function policyOf(
+  { metadata, spec }: Service,
+  podSubnet: string,
+  groupLimits: readonly Direction[],
+): KubeObject & { spec: object } {
   const { name, namespace = '', uid = '' } = metadata
   const ownerReferences = [{ apiVersion: 'v1', kind: 'Service', name, uid }]
 
   // A security group alone decides who reaches its members.
-  const isOpen = { key: limitLabel('ingress'), operator: 'DoesNotExist' }
+  const matchExpressions = unrestrictedPods('ingress', groupLimits)
   const from = [{ ipBlock: { cidr: '0.0.0.0/0', except: [podSubnet] } }]
   const ports = spec.ports?.map(({ protocol, targetPort }) => ({ protocol, port: targetPort }))
 
@@ -120,7 +132,7 @@ function policyOf({ metadata, spec }: Service, podSubnet: string): KubeObject & 
       ownerReferences,
     },
     spec: {
-      podSelector: { matchLabels: spec.selector, matchExpressions: [isOpen] },
+      podSelector: { matchLabels: spec.selector, matchExpressions },
       policyTypes: ['Ingress'],
       ingress: [{ from, ports }],
     },

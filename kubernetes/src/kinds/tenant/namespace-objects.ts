@@ -4,7 +4,7 @@ import { appKind } from '../apps-group/index.ts'
 import type { InstallManifest } from '../installed/index.ts'
 import { MANAGED_BY_LABEL } from '../published/index.ts'
 import type { ResolvedTenant } from './hierarchy.ts'
-import { CILIUM_POLICIES, ciliumRules, networkPolicies } from './network.ts'
+import { CILIUM_POLICIES, ciliumRules, egressPolicies, networkPolicies } from './network.ts'
 import { ACCESS_LEVELS, type AccessLevel, tenantRoleName } from './roles.ts'
 
 const ACCOUNTS: ObjectKind = {
@@ -43,6 +43,7 @@ export function tenantNamespaceObjects(
   const cilium = { metadata: { name: namespace, ownerReferences: [owner] } }
   const all: readonly TenantOwnedObject[] = [
     ...networkPolicies(seat),
+    ...egressPolicies(seat),
     tokenIssuerBinding(namespace),
     { kind: CILIUM_POLICIES, object: { ...cilium, ...ciliumRules(seat) }, isOptional: true },
     // The binding comes first, so that the account's first token already has its rights.

@@ -2,12 +2,13 @@
  * The network policies of a tenant. Its pods accept traffic from the tenant, its ancestors, the
  * platform and outside the cluster, but not from siblings. Descendants reach the services that it
  * runs for them. Pods restricted by a security group follow its rules, and otherwise accept only
- * ancestors and the platform.
+ * ancestors and the platform. Its pods do not reach the servers' network.
  */
 import type { ObjectKind } from '../../api-server/index.ts'
 import { ROOT_NAMESPACE } from '../../cluster/index.ts'
 import type { InstallManifest } from '../installed/index.ts'
 import type { ResolvedTenant } from './hierarchy.ts'
+import { ciliumDenials, confinedRules, EVERYWHERE } from './lan-rules.ts'
 import { tenantLabel } from './namespace.ts'
 
 /** Policies that every network of Kubernetes knows. */
@@ -48,6 +49,20 @@ export function limitLabel(direction: Direction): string {
   return `keelson.io/limited-${direction}`
 }
 
+/** On pods whose security groups the layer has looked up, whether they have any or not. */
+export const GROUPS_CHECKED = 'keelson.io/groups-checked'
+
+/**
+ * Selects the pods that no security group restricts. Only the layer can tell whether a new pod is
+ * a member, so where a group restricts the direction, the pod stays closed until the layer has.
+ */
+export function unrestrictedPods(direction: Direction, groupLimits: readonly Direction[] = []) {
+  return [
+    { key: limitLabel(direction), operator: 'DoesNotExist' },
+    ...(groupLimits.includes(direction) ? [{ key: GROUPS_CHECKED, operator: 'Exists' }] : []),
+  ]
+}
+
 interface Selector {
   readonly matchExpressions?: readonly object[]
   readonly matchLabels?: Readonly<Record<string, string>>
@@ -65,6 +80,7 @@ const INGRESS: Selector = { matchLabels: { 'cozystack.io/service': 'ingress' } }
 /** The standard NetworkPolicies that isolate a tenant. */
 export function networkPolicies({
   ancestors,
+  groupLimits,
   namespace,
 }: ResolvedTenant): readonly InstallManifest[] {
   const named = { key: 'kubernetes.io/metadata.name', operator: 'In', values: ancestors }
@@ -75,7 +91,7 @@ export function networkPolicies({
     { namespaceSelector: { matchExpressions: [platform] } },
   ]
 
-  const isOpen = { key: limitLabel('ingress'), operator: 'DoesNotExist' }
+  const open = { matchExpressions: unrestrictedPods('ingress', groupLimits) }
   const policy = (name: string, podSelector: object, from: readonly object[]): InstallManifest => ({
     kind: NETWORK_POLICIES,
     object: {
@@ -85,13 +101,48 @@ export function networkPolicies({
   })
 
   return [
-    policy('tenant-open', { matchExpressions: [isOpen] }, [{ podSelector: {} }, ...WORLD]),
+    policy('tenant-open', open, [{ podSelector: {} }, ...WORLD]),
     policy('tenant', {}, above),
     policy('tenant-services', SERVICES, [below]),
     policy('tenant-monitoring', MONITORING, [below]),
     policy('tenant-ingress', INGRESS, [{ namespaceSelector: {} }]),
   ]
 }
+
+/** The names of the policies that a tenant has only at times, in the order of their removal. */
+export const EGRESS_POLICIES = ['tenant-egress', 'tenant-egress-open'] as const
+
+/** The standard NetworkPolicies for connections that a tenant's pods open. */
+export function egressPolicies(tenant: ResolvedTenant): readonly InstallManifest[] {
+  const { ancestors, groupLimits = [], namespace, surroundings } = tenant
+  const [closed, open] = EGRESS_POLICIES
+  const policy = (name: string, podSelector: object, egress: readonly object[] = []) => ({
+    kind: NETWORK_POLICIES,
+    object: {
+      metadata: { name, namespace },
+      spec: { podSelector, policyTypes: ['Egress'], ...(egress.length > 0 && { egress }) },
+    },
+  })
+
+  // Cilium has deny rules, and a policy that allows all pods would widen its other rules.
+  const lan = ancestors.length > 0 && !surroundings?.isCilium && surroundings?.egress
+  if (!lan) {
+    const unchecked = { matchExpressions: [{ key: GROUPS_CHECKED, operator: 'DoesNotExist' }] }
+    return groupLimits.includes('egress') ? [policy(closed, unchecked)] : []
+  }
+
+  // The ingress policies of the other end decide between pods.
+  const rules = [{ to: [ALL_PODS] }, ...confinedRules({ cidrs: EVERYWHERE, ports: [] }, lan)]
+
+  // In this order, running pods are never closed entirely.
+  return [
+    policy(open, { matchExpressions: unrestrictedPods('egress', groupLimits) }, rules),
+    policy(closed, {}),
+  ]
+}
+
+/** The peer that stands for the pods of every namespace. */
+export const ALL_PODS = { namespaceSelector: {} }
 
 /** On pods that work with the API server. */
 export const TO_API_SERVER = { 'policy.cozystack.io/allow-to-apiserver': 'true' }
@@ -113,7 +164,7 @@ const POD_NAMESPACE = 'k8s:io.kubernetes.pod.namespace'
  * What only Cilium can say: it knows nodes and the world from pods, whatever their addresses are.
  * So pods of a tenant do not even reach for what is none of theirs.
  */
-export function ciliumRules({ ancestors, namespace }: ResolvedTenant): {
+export function ciliumRules({ ancestors, groupLimits, namespace, surroundings }: ResolvedTenant): {
   readonly specs: readonly object[]
 } {
   const within = (values: readonly string[]) => ({ key: POD_NAMESPACE, operator: 'In', values })
@@ -121,7 +172,10 @@ export function ciliumRules({ ancestors, namespace }: ResolvedTenant): {
   const endpointSelector = { matchLabels: { [POD_NAMESPACE]: namespace } }
   const open = (direction: Direction) => ({
     ...endpointSelector,
-    matchExpressions: [{ key: `k8s:${limitLabel(direction)}`, operator: 'DoesNotExist' }],
+    matchExpressions: unrestrictedPods(direction, groupLimits).map((one) => ({
+      ...one,
+      key: `k8s:${one.key}`,
+    })),
   })
 
   const inwards = [
@@ -162,7 +216,10 @@ export function ciliumRules({ ancestors, namespace }: ResolvedTenant): {
     egress: [{ toEntities: ['kube-apiserver'] }],
   }
 
+  const egressDeny = surroundings?.egress ? ciliumDenials(surroundings.egress) : []
+  const offLan = egressDeny.length > 0 ? [{ endpointSelector, egressDeny }] : []
+
   // The tenant at the top is the platform's own.
-  const above = ancestors.length > 0 ? [outwards, toServices, toApiServer] : []
+  const above = ancestors.length > 0 ? [outwards, toServices, toApiServer, ...offLan] : []
   return { specs: [...inwards, ...above] }
 }

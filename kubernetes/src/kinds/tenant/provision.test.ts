@@ -16,7 +16,7 @@ it("reapplies a tenant's objects when the tenant changes or a periodic refresh i
   let now = 0
   let applied = 0
   const api = {
-    get: async () => space,
+    get: async (_kind: unknown, key: string) => (key === seat.namespace ? space : undefined),
     async apply(_kind: unknown, object: KubeObject) {
       applied++
       if (object.metadata.name !== seat.namespace || object.metadata.namespace) return object

@@ -8,6 +8,7 @@ import { namespaceTakenCondition } from './conditions.ts'
 import type { ResolvedTenant } from './hierarchy.ts'
 import { namespaceObject, tenantLabel } from './namespace.ts'
 import { tenantNamespaceObjects } from './namespace-objects.ts'
+import { EGRESS_POLICIES, egressPolicies, NETWORK_POLICIES } from './network.ts'
 import type { GrantQuota } from './quota.ts'
 
 /** How often it is looked whether something was taken away. */
@@ -67,6 +68,8 @@ export function createTenantProvisioner(
         await (isOptional ? ifFound(applied) : applied)
       }
 
+      if (there) await removeSparePolicies(api, seat)
+
       const annotations = { [SETTLED]: digestOfAll(seat, metadata.uid) }
       await api.patch(NAMESPACES, namespace, { metadata: { annotations } })
       made.set(namespace, { seat: text, at: now() })
@@ -75,6 +78,17 @@ export function createTenantProvisioner(
     },
     dueMs: (namespace) => (made.get(namespace)?.at ?? now()) + PERIOD_MS - now(),
     forget: (namespace) => void made.delete(namespace),
+  }
+}
+
+async function removeSparePolicies(
+  api: ControllerContext['api'],
+  seat: ResolvedTenant,
+): Promise<void> {
+  const wanted = egressPolicies(seat).map(({ object }) => object.metadata.name)
+  for (const name of EGRESS_POLICIES.filter((one) => !wanted.includes(one))) {
+    const spare = await api.get(NETWORK_POLICIES, `${seat.namespace}/${name}`)
+    if (spare && isManagedByKeelson(spare)) await api.remove(NETWORK_POLICIES, spare)
   }
 }
 

@@ -1,0 +1,91 @@
+/** Follows what tenants' network policies depend on outside the tenant. */
+import { tenantEgressCodec } from '@keelson/shared/codec'
+import type { Destination } from '@keelson/shared/ip'
+import { sameData, type TenantEgress } from '@keelson/shared/model'
+import type { KubeObject, ObjectKind } from '../../api-server/index.ts'
+import type { ControllerContext } from '../context.ts'
+import { readSettings } from '../settings/index.ts'
+
+/** The same for all tenants. */
+export interface Surroundings {
+  /** Includes the API server and the pods' subnet. Undefined if tenants may reach everything. */
+  readonly egress: TenantEgress | undefined
+  readonly apiServers: readonly Destination[]
+  readonly isCilium: boolean
+}
+
+/** Keeps the last reading, so that policies can still change while the coordinators are down. */
+export interface SurroundingsWatch {
+  /** Waits for the first reading: a guess could open the LAN. */
+  current(): Promise<Surroundings>
+  /** Reads again, and returns the milliseconds until the next reading is due. */
+  poll(onChange: () => void): Promise<number>
+}
+
+/** The key under which a controller polls. No object has it. */
+export const SURROUNDINGS_KEY = 'surroundings'
+
+const POLL_MS = 5_000
+
+const ENDPOINTS: ObjectKind = {
+  apiVersion: 'discovery.k8s.io/v1',
+  kind: 'EndpointSlice',
+  plural: 'endpointslices',
+  namespaced: true,
+}
+
+interface Slice extends KubeObject {
+  readonly endpoints?: readonly { readonly addresses: readonly string[] }[] | null
+  readonly ports?: readonly { readonly port: number }[] | null
+}
+
+/** Reads nothing until it is called. */
+export function watchSurroundings(world: ControllerContext): SurroundingsWatch {
+  let known: Surroundings | undefined
+
+  return {
+    async current() {
+      if (known) return known
+
+      // A poll that has finished meanwhile has the newer reading.
+      const first = await read(world)
+      known ??= first
+      return known
+    },
+    async poll(onChange) {
+      const fresh = await read(world)
+      const isChanged = known !== undefined && !sameData(known, fresh)
+      known = fresh
+      if (isChanged) onChange()
+      return POLL_MS
+    },
+  }
+}
+
+async function read({ api, cluster }: ControllerContext): Promise<Surroundings> {
+  const { tenantEgress } = await cluster.api.settings.getSettings({})
+  const { podSubnet } = await readSettings(api)
+  const apiServers = await apiServersOf(api)
+  const kinds = await api.kindsIn('cilium.io/v2')
+
+  const rules = tenantEgress && tenantEgressCodec.read(tenantEgress, 'tenantEgress')
+  const inside = [...apiServers, ...(podSubnet ? [{ cidr: podSubnet, port: 0 }] : [])]
+  return {
+    egress: rules && { blocked: rules.blocked, allowed: [...rules.allowed, ...inside] },
+    apiServers,
+    isCilium: kinds.some(({ kind }) => kind === 'CiliumClusterwideNetworkPolicy'),
+  }
+}
+
+async function apiServersOf(api: ControllerContext['api']): Promise<readonly Destination[]> {
+  const query = { labelSelector: 'kubernetes.io/service-name=kubernetes' }
+  const slices = await api.list<Slice>(ENDPOINTS, { namespace: 'default', query })
+
+  return slices.flatMap(({ endpoints, ports }) =>
+    (endpoints ?? [])
+      .flatMap(({ addresses }) => addresses)
+      .toSorted()
+      .map((address) => `${address}/${address.includes(':') ? 128 : 32}`)
+      .flatMap((cidr) => (ports ?? []).map(({ port }) => ({ cidr, port }))),
+  )
+}

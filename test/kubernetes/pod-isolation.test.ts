@@ -1,0 +1,185 @@
+/**
+ * What tenants' pods reach, with real packets. A coordinator and the layer write the policies to a
+ * real API server, and kube-router enforces them beside the firewall of `platform install`.
+ */
+import { afterAll, beforeAll, expect, it } from 'vitest'
+import type { Namespace } from '../../agent/src/networks/ovn/testing/namespaces.ts'
+import { type EndToEnd, startEndToEnd } from '../e2e/cluster.ts'
+import type { Container } from './containers.ts'
+import { type ControlPlane, startControlPlane } from './control-plane.ts'
+import { startPod as startLayerPod } from './driver.ts'
+import {
+  ask,
+  CONTROL_NODE,
+  listen,
+  POD_SUBNET,
+  type Pod,
+  type PodNetwork,
+  startPodNetwork,
+} from './pod-network.ts'
+import { applyShippedRbac } from './shipped-rbac.ts'
+
+/** All are addresses of the stand-in for the LAN. The first is in the nodes' subnet. */
+const [NAS, BMC, OUTSIDE] = ['192.168.77.50', '172.16.0.9', '203.0.113.2']
+/** The Services of the cluster's DNS and of the API server. */
+const [DNS, API] = ['10.96.0.10:53', '10.96.0.1:443']
+const [NFS, S3, WEB] = [`${NAS}:2049`, `${NAS}:9000`, `${OUTSIDE}:80`]
+const TARGETS = [NFS, S3, `${BMC}:80`, WEB, DNS, API]
+const BY_DEFAULT = [WEB, DNS, API]
+
+let cluster: EndToEnd
+let kubernetes: ControlPlane
+let network: PodNetwork
+let layer: Container
+let [platform, web, db]: readonly Pod[] = []
+
+async function reachedBy(pod: Namespace): Promise<readonly string[]> {
+  const answers = await Promise.all(TARGETS.map((target) => ask(pod, target)))
+  return TARGETS.filter((_, index) => answers[index] !== '')
+}
+
+const reaches = async (from: Pod, to: Pod) => (await ask(from, `${to.address}:80`)) !== ''
+
+async function keelson(...args: readonly string[]): Promise<void> {
+  expect(await cluster.keelson(...args)).toMatchObject({ code: 0 })
+}
+
+const allow = (value: string) =>
+  keelson('cluster', 'settings', 'set', `network.tenant-lan-access=${value}`)
+
+async function startLayer(): Promise<void> {
+  layer = (await startLayerPod(kubernetes, cluster, ['keelson'])).get('keelson')!
+}
+
+async function startAppPod(name: string, app: string): Promise<Pod> {
+  const pod = await network.startPod('tenant-shop', name, {
+    'apps.cozystack.io/application.kind': 'Redis',
+    'apps.cozystack.io/application.name': app,
+  })
+
+  listen(pod, 80)
+  return pod
+}
+
+function applyGroup(rules: object): Promise<void> {
+  return kubernetes.apply({
+    apiVersion: 'sdn.cozystack.io/v1alpha1',
+    kind: 'SecurityGroup',
+    metadata: { name: 'db', namespace: 'tenant-shop' },
+    spec: { attachments: [{ kind: 'Redis', name: 'db' }], ...rules },
+  })
+}
+
+beforeAll(async () => {
+  ;[cluster, kubernetes] = await Promise.all([startEndToEnd(), startControlPlane()])
+  await applyShippedRbac(kubernetes)
+  await kubernetes.apply(
+    {
+      apiVersion: 'v1',
+      kind: 'ConfigMap',
+      metadata: { name: 'keelson-apps', namespace: 'keelson-csi' },
+      data: { podSubnet: POD_SUBNET },
+    },
+    {
+      apiVersion: 'discovery.k8s.io/v1',
+      kind: 'EndpointSlice',
+      metadata: { name: 'kubernetes', labels: { 'kubernetes.io/service-name': 'kubernetes' } },
+      addressType: 'IPv4',
+      endpoints: [{ addresses: [CONTROL_NODE] }],
+      ports: [{ name: 'https', port: 6443 }],
+    },
+  )
+
+  await startLayer()
+  network = await startPodNetwork(kubernetes, [NAS, BMC, OUTSIDE])
+  listen(network.lan, 80, 2049, 9000, 6443)
+
+  platform = await network.startPod('kube-system', 'dns', { 'k8s-app': 'kube-dns' })
+  listen(platform, 53)
+
+  // As kube-proxy does.
+  await network.node.run(
+    'nft',
+    `table ip services { chain prerouting { type nat hook prerouting priority dstnat
+      ip daddr 10.96.0.10 dnat to ${platform.address}
+      ip daddr 10.96.0.1 tcp dport 443 dnat to ${CONTROL_NODE}:6443; }; }`,
+  )
+
+  await keelson('tenant', 'create', 'shop')
+  await kubernetes.kubectl('wait', '--for=create', 'namespace/tenant-shop', '--timeout=4m')
+  web = await startAppPod('web', 'web')
+  db = await startAppPod('db', 'db')
+})
+
+afterAll(async () => {
+  await layer?.stop()
+  await network?.[Symbol.asyncDispose]()
+  await kubernetes?.[Symbol.asyncDispose]()
+  await cluster?.[Symbol.asyncDispose]()
+})
+
+it("a tenant's pod reaches DNS, the API server and the outside, but no server on the LAN", async () => {
+  await expect.poll(() => reachedBy(web!)).toEqual(BY_DEFAULT)
+  await expect.poll(() => reaches(web!, db!)).toBe(true)
+
+  const root = await network.startPod('tenant-root', 'ingress')
+  await expect.poll(() => reachedBy(root)).toEqual(TARGETS)
+  expect(await ask(platform!, NFS)).not.toBe('')
+})
+
+it('the administrator can allow one service, or everything, and a pod never keeps a privileged port', async () => {
+  await allow(S3)
+  await expect.poll(() => reachedBy(web!)).toEqual([S3, ...BY_DEFAULT])
+
+  const [, port] = (await ask(web!, S3, 'sourceport=700')).split(' ')
+  expect(Number(port)).toBeGreaterThanOrEqual(20_000)
+
+  await allow('all')
+  await expect.poll(() => reachedBy(web!)).toEqual(TARGETS)
+
+  await allow('none')
+  await expect.poll(() => reachedBy(web!)).toEqual(BY_DEFAULT)
+})
+
+it('a security group can narrow that, but not widen it', async () => {
+  await applyGroup({ egress: [{ toCIDR: ['192.168.77.0/25', '172.0.0.0/8'] }] })
+  await expect.poll(() => reachedBy(db!)).toEqual([DNS, API])
+
+  const ports = ['80', '2049', '9000'].map((port) => ({ port }))
+  await applyGroup({ egress: [{ toPorts: [{ ports }] }] })
+  await expect.poll(() => reachedBy(db!)).toEqual([WEB, DNS])
+
+  await allow(S3)
+  await expect.poll(() => reachedBy(db!)).toEqual([S3, WEB, DNS])
+})
+
+it.each(['none', 'all'])(
+  'a pod that starts while the layer is down is closed until its groups are known, with LAN access %s',
+  async (access) => {
+    await allow(access)
+    await applyGroup({ ingress: [{ fromCIDR: [OUTSIDE] }], egress: [{ toCIDR: [OUTSIDE] }] })
+    await expect.poll(() => reachedBy(web!)).toEqual(access === 'all' ? TARGETS : BY_DEFAULT)
+    await expect.poll(() => reachedBy(db!)).toEqual([WEB, DNS])
+    await expect.poll(() => reaches(web!, db!)).toBe(false)
+    await expect
+      .poll(() =>
+        kubernetes.kubectl('get', 'netpol/tenant-open', '-n', 'tenant-shop', '-o', 'json'),
+      )
+      .toContain('groups-checked')
+
+    await layer.stop()
+    const member = await startAppPod(`db-${access}`, 'db')
+    const other = await startAppPod(`cache-${access}`, 'cache')
+
+    // The platform always gets through, once kube-router has the pod's rules.
+    await expect.poll(() => reaches(platform!, other)).toBe(true)
+    expect(await reaches(platform!, member)).toBe(true)
+    expect(await reaches(web!, member)).toBe(false)
+    expect(await reachedBy(member)).toEqual([])
+
+    await startLayer()
+    await expect.poll(() => reaches(web!, other)).toBe(true)
+    await expect.poll(() => reachedBy(member)).toEqual([WEB, DNS])
+    expect(await reaches(web!, member)).toBe(false)
+  },
+)
