@@ -37,6 +37,7 @@ let neighbor: Namespace
 let outside: Namespace
 let rulesFile: string
 let agent: Runner | undefined
+let connectionLimit = 1_000
 
 async function onNode(script: string): Promise<string> {
   return (await node.runner.run({ file: 'sh', args: ['-ec', script], timeoutMs: 300_000 })).stdout
@@ -44,7 +45,15 @@ async function onNode(script: string): Promise<string> {
 
 function startAgent(): void {
   const { runner, socket } = node
-  const deps = { clock: systemClock, rng: seededRng(1), runner, rulesFile, socket }
+  const deps = {
+    clock: systemClock,
+    rng: seededRng(1),
+    runner,
+    rulesFile,
+    socket,
+    connectionLimit: async () => connectionLimit,
+  }
+
   const readLinks = () => node.readLinks([`${OUTSIDE}:7443`])
   const driver: CreateDriver = ({ wake }) =>
     withHostNat(
@@ -183,6 +192,39 @@ it.each([
   await onNode(script)
   await untilForwarding()
   expect(await probe()).toBe(0)
+})
+
+it('limits the connections of one router, whatever its addresses are, and still serves its neighbor', async () => {
+  connectionLimit = 50
+  await expect.poll(() => onNode('nft list ruleset')).toContain('ct count over 50')
+
+  const flood = (first: number) =>
+    guest.run(
+      'bash',
+      '-c',
+      `for port in {${first}..${first + 199}}; do echo >/dev/udp/${OUTSIDE}/$port; sleep 0.002; done`,
+    )
+
+  const before = await datagramsAt(outside)
+  await flood(10_000)
+  await guest.run(
+    'sh',
+    '-ec',
+    'ip address add 198.19.255.9/24 dev guest; ip route change default via 198.19.255.1 src 198.19.255.9',
+  )
+  await flood(11_000)
+
+  await neighbor.run('busybox', 'ping', '-c1', '-W60', OUTSIDE)
+  const entries = await readFile(`/proc/${node.pid}/net/nf_conntrack`, 'utf8')
+  expect(entries.match(/dport=1[01]\d{3} /g)).toHaveLength(50)
+  expect((await datagramsAt(outside)) - before).toBe(50)
+
+  connectionLimit = 1_000
+  await guest.run('ip', 'route', 'change', 'default', 'via', '198.19.255.1')
+  await untilForwarding()
+
+  await onNode('nft delete table inet keelson-nat-limit')
+  await expect.poll(() => onNode('nft list ruleset')).toContain('ct count over 1000')
 })
 
 it('restores a deleted tc filter', async () => {

@@ -5,6 +5,7 @@
 
 import { bgpModule } from '../networks/bgp/index.ts'
 import { bridgeModule } from '../networks/bridges/index.ts'
+import { conntrackModule } from '../networks/conntrack/index.ts'
 import { networkModule } from '../networks/ovn/index.ts'
 import { simulateWireguard } from '../networks/wireguard/index.ts'
 import type {
@@ -24,6 +25,7 @@ import { metadataModule } from '../vms/metadata/index.ts'
 const MODULES: readonly DriverModule[] = [
   bridgeModule,
   networkModule,
+  conntrackModule,
   bgpModule,
   imageModule,
   volumeExportModule,

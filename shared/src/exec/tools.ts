@@ -41,7 +41,7 @@ const PACKAGES: Readonly<Record<string, readonly string[]>> = {
   mount: ['losetup', 'mount', 'umount'],
   nftables: ['nft'],
   'openvswitch-common': ['ovsdb-tool'],
-  'openvswitch-switch': ['ovs-vsctl', 'ovs-vswitchd'],
+  'openvswitch-switch': ['ovs-appctl', 'ovs-vsctl', 'ovs-vswitchd'],
   'ovn-central': ['ovn-nbctl', 'ovn-northd'],
   'ovn-host': ['ovn-controller'],
   'qemu-utils': ['qemu-img'],

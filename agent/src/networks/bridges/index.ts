@@ -1,4 +1,5 @@
 /** Manages Open vSwitch bridges on this node. Only rows tagged as Keelson's are changed. */
+
 import { join } from 'node:path'
 import { HOST_NAT } from '@keelson/shared/node-items'
 import type {
@@ -7,6 +8,7 @@ import type {
   ItemDriver,
   NodeDriverDeps,
 } from '../../reconcile/index.ts'
+import { readConnectionLimits } from '../conntrack/index.ts'
 import { createBridgeDriver } from './driver.ts'
 import { readNodeLinks } from './host-links.ts'
 import { withHostNat } from './nat/index.ts'
@@ -52,6 +54,7 @@ export const bridgeModule: DriverModule = {
     withHostNat(openBridgeDriver(node, context), {
       runner: node.runner,
       clock: context.clock,
+      connectionLimit: async () => (await readConnectionLimits(node.sysroot)).router,
       rulesFile: join(node.sysroot, HOST_NAT.rulesFile),
       socket: join(node.sysroot, OVSDB_SOCKET),
     }),

@@ -151,8 +151,8 @@ export async function removeHostNat(host: RemoteHost): Promise<void> {
   await host.run(`[ -e ${RULES_FILE} ] || exit 0
     ! grep -q 'policy drop' ${RULES_FILE} || echo 0 >/proc/sys/net/ipv4/ip_forward
     systemctl disable -q --now keelson-nat
-    for family in netdev inet; do
-      nft "add table $family keelson-nat; delete table $family keelson-nat"
+    for table in 'netdev keelson-nat' 'inet keelson-nat' 'inet keelson-nat-limit'; do
+      nft "add table $table; delete table $table"
     done
     ip link delete ${NAT_INTERFACE} 2>/dev/null || true
     rm -f ${UNIT_FILE} ${RULES_FILE}`)

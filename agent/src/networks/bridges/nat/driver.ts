@@ -25,9 +25,11 @@ export function withHostNat(
   bridges: ItemDriver<'bridge', BridgeStep>,
   node: NatNode & { readonly clock: Clock },
 ): ItemDriver<'bridge', BridgeStep | { readonly type: 'RestoreNat' }> {
-  const { clock, rulesFile, runner } = node
+  const { clock, connectionLimit, rulesFile, runner } = node
   /** nft rewrites rules as it loads them, so they can only be compared with an earlier listing. */
-  let loaded: { readonly source: string; readonly listing: string | undefined } | undefined
+  let loaded:
+    | { readonly source: string; readonly limit: number; readonly listing: string | undefined }
+    | undefined
 
   /** Loading a file that cannot be read reports the cause. */
   const readSource = (): Promise<string> => readFile(rulesFile, 'utf8').catch(() => '')
@@ -36,6 +38,7 @@ export function withHostNat(
     return (
       loaded?.listing !== undefined &&
       loaded.source === (await readSource()) &&
+      loaded.limit === (await connectionLimit()) &&
       loaded.listing === (await listRules(runner)) &&
       (await hasGate(runner))
     )
@@ -43,13 +46,14 @@ export function withHostNat(
 
   async function restore(): Promise<void> {
     const source = await readSource()
+    const limit = await connectionLimit()
     try {
-      await restoreNat(node)
+      await restoreNat(node, limit)
     } catch (error) {
       throw new KeelsonError('FAILED_PRECONDITION', `cannot set up NAT: ${describeError(error)}`)
     }
 
-    loaded = { source, listing: await listRules(runner) }
+    loaded = { source, limit, listing: await listRules(runner) }
 
     if (!source.includes(`table inet ${HOST_NAT.table}`) && loaded.listing === undefined) {
       throw new KeelsonError(

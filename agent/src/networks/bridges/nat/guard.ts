@@ -9,6 +9,9 @@ import { GENEVE_PORT } from '../../ovn/index.ts'
 
 const { bridgePort, hostInterface, table } = HOST_NAT
 
+/** Apart from the rules file's table, so that nodes with an older file have the limit too. */
+export const LIMIT_TABLE = `${table}-limit`
+
 /** Exists only while a frame crosses the link, so it cannot collide with other users of marks. */
 const MARK = 0x6b_6e_61_74
 
@@ -30,7 +33,7 @@ export const GATE_DIRECTIONS = ['ingress', 'egress'] as const
  * One nftables transaction with the guard and the node's rules file, so an error in the file
  * changes nothing. The file comes last and can insert exceptions.
  */
-export function renderRuleset(rulesFile: string): string {
+export function renderRuleset(rulesFile: string, connectionLimit: number): string {
   return `table netdev ${table}
 delete table netdev ${table}
 table netdev ${table} {
@@ -48,6 +51,19 @@ table netdev ${table} {
     udp dport { ${GENEVE_PORT}, ${WIREGUARD_PORT} } drop
     # The node's own addresses have the type "local".
     meta protocol ip fib daddr type unicast accept
+  }
+}
+table inet ${LIMIT_TABLE}
+delete table inet ${LIMIT_TABLE}
+table inet ${LIMIT_TABLE} {
+  set routers {
+    type ether_addr
+    flags dynamic
+  }
+  chain forward {
+    type filter hook forward priority filter + 1
+    # A router has one MAC address, whichever source addresses it sends from.
+    iifname "${hostInterface}" ct state new add @routers { ether saddr ct count over ${connectionLimit} } counter drop
   }
 }
 include "${rulesFile}"

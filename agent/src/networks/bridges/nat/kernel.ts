@@ -1,7 +1,7 @@
 /** Reads and restores the NAT link, its tc filters and its nftables tables. */
 import type { CommandRunner } from '@keelson/shared/exec'
 import { HOST_NAT } from '@keelson/shared/node-items'
-import { GATE_BYTECODE, GATE_DIRECTIONS, renderRuleset } from './guard.ts'
+import { GATE_BYTECODE, GATE_DIRECTIONS, LIMIT_TABLE, renderRuleset } from './guard.ts'
 
 const { address, bridgePort, hostInterface, macAddress, table } = HOST_NAT
 
@@ -72,7 +72,8 @@ export async function listRules(runner: CommandRunner): Promise<string | undefin
   const list = ['--stateless', '--terse', 'list', 'table']
   const guard = await query(runner, ['nft', ...list, 'netdev', table])
   const nat = guard && (await query(runner, ['nft', ...list, 'inet', table]))
-  return nat && guard + nat
+  const limit = nat && (await query(runner, ['nft', ...list, 'inet', LIMIT_TABLE]))
+  return limit && guard + nat + limit
 }
 
 /** What NAT is set up with. */
@@ -82,10 +83,15 @@ export interface NatNode {
   readonly rulesFile: string
   /** The socket of Open vSwitch's database. */
   readonly socket: string
+  /** The most connections that one router may have through the link. */
+  connectionLimit(): Promise<number>
 }
 
 /** Sets everything up. The order keeps the link closed if any step fails. */
-export async function restoreNat({ rulesFile, runner, socket }: NatNode): Promise<void> {
+export async function restoreNat(
+  { rulesFile, runner, socket }: NatNode,
+  connectionLimit: number,
+): Promise<void> {
   if ((await readLink(runner)) === undefined) {
     // The userspace datapath would keep reading from the deleted device, and report no error.
     // ovs-vsctl waits until it has let go. The bridge driver then adds the port again.
@@ -105,7 +111,7 @@ export async function restoreNat({ rulesFile, runner, socket }: NatNode): Promis
     ...GATE_DIRECTIONS.map((side) => `filter replace dev ${hostInterface} ${side} ${filter}`),
   ])
 
-  await change(runner, ['nft', '-f', '-'], [renderRuleset(rulesFile)])
+  await change(runner, ['nft', '-f', '-'], [renderRuleset(rulesFile, connectionLimit)])
 
   // Forwarding comes after the rules, which keep the node from routing other traffic.
   await change(runner, ['tee', ...FORWARDING_FILES], ['1'])
