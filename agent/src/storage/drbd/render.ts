@@ -92,9 +92,13 @@ type Options = Readonly<Record<string, string>>
 const THIN_RESYNC_OPTIONS: Options = {
   // The kernel takes the disk's own granularity if that is larger.
   'rs-discard-granularity': String(64 * 1024),
-  // DRBD mistakes its own discards for application I/O, and throttles the resync to this rate.
-  'c-min-rate': '40M',
 }
+
+/**
+ * DRBD throttles a resync to this rate while the volume is in use, and takes its own discards for
+ * such use. At the default of 250 KiB/s, the resync of a busy volume would take weeks.
+ */
+const BUSY_RESYNC_RATE: Options = { 'c-min-rate': '40M' }
 
 /**
  * By default, DRBD 9.3 stops replicating to a sync target until its resync is almost done. The
@@ -146,6 +150,7 @@ function optionsOf(config: ResourceConfig, context: RenderContext): Record<Optio
     disk: {
       'on-io-error': 'detach',
       ...(config.discardsZeros && THIN_RESYNC_OPTIONS),
+      ...BUSY_RESYNC_RATE,
       ...resync.disk,
       ...userOptions.disk,
       ...(context.profile.hasResyncReplicationOption && REPLICATE_DURING_RESYNC),
