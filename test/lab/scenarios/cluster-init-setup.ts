@@ -58,7 +58,7 @@ export async function checkPreflight(cluster: FreshCluster): Promise<void> {
     /same name/,
     /same machine ID/,
     /clock: .* ahead/,
-    /cannot reach .* tcp\/7000.* udp\/6091/,
+    /cannot reach .* tcp\/2379.* udp\/6094/,
     /no blank disk/,
   ]) {
     assert.match(output, problem)
