@@ -55,7 +55,14 @@ export function startJobRunner(
   }
 
   const runner = startRunner(
-    [(context) => createBackupDriver(join(stateDirectory, 'backups'), context)],
+    [
+      (context) =>
+        createBackupDriver(
+          join(stateDirectory, 'backups'),
+          () => Promise.reject(new Error('no coordinator')),
+          context,
+        ),
+    ],
     {
       clock: systemClock,
       rng: systemRng,

@@ -23,6 +23,7 @@ export function createRealStore(node: TestNode, location: string): RealStore {
   function withSeededKeys(task: JobSpec['task']): JobSpec['task'] {
     if (task.type === 'Check') return tasks.check(undefined, false)
     if (task.type === 'Scan') return { ...task, dataKey: tasks.scan().dataKey }
+    if (task.type === 'Relay') return task
 
     clusterName = task.repository.name
     return { ...task, repository: REPOSITORY }

@@ -107,6 +107,8 @@ export function createBackupStore(): BackupStore {
       case 'Upload':
         if (otherWriter) return { failure: 'Denied', otherWriter }
         return upload(task, desired, String(log.length).padStart(64, '0'))
+      case 'Relay':
+        return { failure: 'Other' }
       case 'Commit':
         manifests.set(task.manifest.uid, {
           repository: task.repository.name,

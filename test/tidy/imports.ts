@@ -56,6 +56,7 @@ const COORDINATOR: Readonly<Record<string, readonly string[]>> = {
   'nodes/fencer': [],
   'nodes/power': ['store/commit', 'kinds'],
   'nodes/forwarding': [],
+  'nodes/relay': [],
   'nodes/dispatch': ['store/commit', 'kinds', 'telemetry/metrics-history', 'state'],
   'store/cluster-backups': ['config', 'kinds', 'store', 'store/uploads'],
   controllers: [
@@ -64,6 +65,7 @@ const COORDINATOR: Readonly<Record<string, readonly string[]>> = {
     'store/uploads',
     'store/commit',
     'nodes/dispatch',
+    'nodes/relay',
     'kinds',
     'telemetry/metrics-history',
     'state',
@@ -88,6 +90,7 @@ const COORDINATOR: Readonly<Record<string, readonly string[]>> = {
     'placement',
     'state',
     'nodes/forwarding',
+    'nodes/relay',
     'api/kubernetes-client',
     'nodes/power',
     'telemetry/metrics-history',

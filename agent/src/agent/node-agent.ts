@@ -247,6 +247,7 @@ async function assemble(options: RunOptions, deps: NodeAgentDeps): Promise<Agent
       readUpload: transport.readUpload,
       writeExport: transport.writeExport,
       pollImport: transport.pollImport,
+      pollStateFiles: transport.pollStateFiles,
       clusterId: () => ledger.current()?.clusterId ?? '',
       requiresEncryption: () => requiresEncryption(ledger.current()),
       peers: () => knownPeers(ledger.current()),

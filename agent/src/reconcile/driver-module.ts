@@ -43,6 +43,19 @@ export interface NodeDriverDeps {
     result: ImportedChunkResult | undefined,
     signal: AbortSignal,
   ) => Promise<ImportedChunk | undefined>
+  /** Answers the last file request of a state backup, and waits a while for the next. */
+  readonly pollStateFiles: (
+    jobUid: string,
+    answer: RelayedFileMessage | undefined,
+    signal: AbortSignal,
+  ) => Promise<RelayedFileMessage | undefined>
+}
+
+/** A file request of a state backup, or the answer to the request with that ID. */
+export interface RelayedFileMessage {
+  readonly id: string
+  readonly json: string
+  readonly data: Uint8Array
 }
 
 /** Part of an exported file. */

@@ -44,6 +44,7 @@ import {
   oidcSignInHandlers,
   operationHandlers,
   settingHandlers,
+  stateFileHandlers,
 } from './cluster/index.ts'
 import { withReportedDeletions } from './deletions.ts'
 import { withDurableNotFound } from './durable-not-found.ts'
@@ -220,6 +221,7 @@ export function serveApi(server: Server, whole: ApiOptions): Health {
     ...imageFileHandlers(options),
     ...exportFileHandlers(options),
     ...importWriteHandlers(options),
+    ...stateFileHandlers(current),
   })
   serve(LayerServiceService, layerHandlers(current))
   serve(FencerServiceService, fencerHandlers(current))

@@ -1,5 +1,6 @@
 /** Controller that uploads scheduled backups of the cluster state to their backup targets. */
 
+import { isS3Location } from '@keelson/shared/backup-format'
 import { errorChain, KeelsonError } from '@keelson/shared/errors'
 import type { Schedule } from '@keelson/shared/model'
 import {
@@ -7,11 +8,13 @@ import {
   type CommandFields,
   imageFiles,
   requireFound,
+  stateRelayJob,
 } from '../kinds/index.ts'
 import { storedImages, uploadClusterBackup } from '../store/cluster-backups/index.ts'
 import type { Store } from '../store/index.ts'
 import type { UploadStore } from '../store/uploads/index.ts'
 import type { ScheduleDeps } from './schedules.ts'
+import { setStateRelay, withStateRelay } from './state-relay.ts'
 
 /** What the controller needs. */
 export interface ClusterBackupDeps extends ScheduleDeps {
@@ -25,7 +28,11 @@ type Result = CommandFields<'ReportClusterBackup'>['result']
 export async function backUpCluster(deps: ClusterBackupDeps, signal: AbortSignal): Promise<void> {
   const { admission, pipeline } = deps
   const schedule = [...pipeline.state.table('schedule').values()].find(awaitsClusterBackup)
-  if (!schedule) return
+  if (!schedule) {
+    // This also ends the job of an earlier leader, or of a schedule that has been deleted.
+    if (stateRelayJob(pipeline.state)) await setStateRelay(deps, '')
+    return
+  }
 
   await pipeline.settled()
 
@@ -42,10 +49,12 @@ export async function backUpCluster(deps: ClusterBackupDeps, signal: AbortSignal
 }
 
 async function upload(
-  { clock, pipeline: { state }, store, uploads }: ClusterBackupDeps,
+  deps: ClusterBackupDeps,
   { meta, spec, status }: Schedule,
   signal: AbortSignal,
 ): Promise<Result> {
+  const { clock, pipeline, store, uploads } = deps
+  const { state } = pipeline
   const name = spec.target
   const target = requireFound(state.table('dataBackupTarget').get(name), 'backup target', name)
   const secret = state.table('dataBackupSecret').get(name)
@@ -55,7 +64,7 @@ async function upload(
   }
 
   const { accessKeyId, recoveryKey, secretAccessKey } = secret
-  const { createdAt, revision } = await uploadClusterBackup({
+  const job = {
     store,
     clock,
     signal,
@@ -66,7 +75,14 @@ async function upload(
     cluster: state.cluster.get('info')!.clusterId,
     schedule: meta.name,
     runStartedAt: status.currentRun!.startedAt,
-  })
+  }
+
+  const isWanted = (): boolean => state.table('schedule').get(meta.name)?.meta.uid === meta.uid
+  const { createdAt, revision } = isS3Location(target.spec.location)
+    ? await uploadClusterBackup(job)
+    : await withStateRelay(deps, name, { isWanted, signal }, (relay, relayed) =>
+        uploadClusterBackup({ ...job, target: { ...job.target, relay }, signal: relayed }),
+      )
 
   return { createdAt, revision }
 }

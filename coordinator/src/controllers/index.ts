@@ -1,2 +1,3 @@
 /** Reconcile loops of the coordinator. */
 export * from './controllers.ts'
+export { stateFileRelay } from './state-relay.ts'

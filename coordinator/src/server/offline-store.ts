@@ -1,9 +1,10 @@
 /** Restores, recovers or migrates the cluster store while no coordinator runs. */
 
-import { mkdtempDisposable, rm } from 'node:fs/promises'
+import { mkdtempDisposable, rm, stat } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { isCode, KeelsonError } from '@keelson/shared/errors'
+import { createLocalRunner } from '@keelson/shared/exec'
 import { systemClock, systemRng } from '@keelson/shared/runtime'
 import { type DataDirectory, type OfflineStoreCommand, openDataDirectory } from '../config/index.ts'
 import { markRestored } from '../kinds/cluster/recovery/index.ts'
@@ -62,8 +63,17 @@ async function restoreFile(
 
     for (const warning of await restoreImageFiles(file, data.path, images)) tell(warning)
   } finally {
-    await data.close()
+    await returnToOwner(data).finally(() => data.close())
   }
+}
+
+/** Only root can read a directory target, but the coordinator's user must own the new files. */
+async function returnToOwner({ path }: DataDirectory): Promise<void> {
+  const { gid, uid } = await stat(path)
+  if (process.getuid?.() !== 0 || uid === 0) return
+
+  const args = ['--recursive', '--no-dereference', '--from=0', `${uid}:${gid}`, `${path}/`]
+  await createLocalRunner().run({ file: 'chown', args, timeoutMs: 600_000 })
 }
 
 /**

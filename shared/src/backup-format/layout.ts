@@ -14,6 +14,9 @@ export interface RepositoryAccess {
 /** An empty repository that marks a location as a target and tests the recovery key. */
 export const MARKER_REPOSITORY = 'keelson'
 
+/** The repository of state backups, which all clusters that use the target share. */
+export const STATE_REPOSITORY = 'cluster-state'
+
 /** Matches the repositories that hold backups of a volume or VM. */
 export const SOURCE_REPOSITORY = /^(volume|vm)-[\w-]{1,64}$/
 

@@ -102,9 +102,15 @@ const task = v.variant('type', [
     /** Keep those that have a manifest. */
     partialOnly: v.optional(v.boolean()),
   }),
+  /** Stores and reads the files of a state backup for the coordinator, until it is cancelled. */
+  v.object({ type: v.literal('Relay') }),
 ])
 
-const failure = v.picklist([
+/** The capability of a node that runs the task Relay. */
+export const STATE_RELAY_CAPABILITY = 'stateRelay'
+
+/** The schema of `BackupFailure`. */
+export const backupFailure = v.picklist([
   'Unreachable',
   'Denied',
   'WrongKey',
@@ -132,7 +138,7 @@ const status = v.object({
   doneBytes: v.optional(integer(0)),
   totalBytes: v.optional(integer(0)),
   /** Set when the job has Failed. */
-  failure: v.optional(failure),
+  failure: v.optional(backupFailure),
   /** The whole chain, ending with the new layer. */
   layers: v.optional(layerChain),
   /** Whether the pool can use the uploaded snapshot as the base of a later upload. */
@@ -180,4 +186,4 @@ export type BackupTask<Type extends AnyTask['type'] = AnyTask['type']> = Extract
 >
 
 /** Why a job failed. Only Damaged says anything about the stored backup. */
-export type BackupFailure = Infer<typeof failure>
+export type BackupFailure = Infer<typeof backupFailure>

@@ -12,6 +12,7 @@ export type {
   BackupTask,
   RepositoryHealth,
 } from './backup-job.ts'
+export { backupFailure, STATE_RELAY_CAPABILITY } from './backup-job.ts'
 export type { BgpSpec } from './bgp.ts'
 export { type BridgePortSpec, HOST_NAT, INTERFACE_NAME } from './bridge.ts'
 export * from './decode.ts'

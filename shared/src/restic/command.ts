@@ -2,8 +2,8 @@
 import { tmpdir } from 'node:os'
 import { isS3Location, type RepositoryAccess } from '../backup-format/index.ts'
 import type { StreamCommand } from '../exec/index.ts'
-import type { BackupTargetAccess } from '../node-items/index.ts'
 import { explainFailure } from './errors.ts'
+import type { ReachedTarget } from './relayed-files.ts'
 import { requireCredentials } from './s3.ts'
 import { locate } from './target.ts'
 
@@ -20,7 +20,7 @@ const BUFFERED_BYTES = 128 * 2 ** 20
 
 /** Builds a run. It inherits no variables, so the target's keys are its only credentials. */
 export function resticCommand(
-  target: BackupTargetAccess,
+  target: ReachedTarget,
   { name, password }: RepositoryAccess,
   { signal, temporaryDirectory = tmpdir() }: ResticOptions,
   args: readonly string[],
@@ -30,7 +30,9 @@ export function resticCommand(
     RESTIC_PASSWORD: password,
     TMPDIR: temporaryDirectory,
   }
-  if (isS3Location(target.location)) {
+  if (target.relay) {
+    env.RESTIC_REPOSITORY = `rest:${target.relay.restUrl}/${name}/`
+  } else if (isS3Location(target.location)) {
     const { accessKeyId, secretAccessKey } = requireCredentials(target)
     env.RESTIC_REPOSITORY = `s3:${locate(target, name)}`
     env.AWS_ACCESS_KEY_ID = accessKeyId

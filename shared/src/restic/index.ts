@@ -5,8 +5,16 @@
 export { BackupError, isFailure } from './errors.ts'
 export * from './inspect.ts'
 export type { ReadDepth } from './read-plan.ts'
+export {
+  callThrough,
+  type FileCall,
+  RELAY_CHUNK_BYTES,
+  type ReachedTarget,
+  type RelayMessage,
+} from './relayed-files.ts'
 export * from './repair.ts'
 export * from './repository.ts'
+export { serveFileRequest } from './serve-files.ts'
 export {
   deleteFile,
   hashFile,

@@ -105,7 +105,7 @@ export async function withoutCaching<T>(
   store: () => Promise<T>,
 ): Promise<T> {
   const { name, options, target } = repository
-  if (isS3Location(target.location)) return store()
+  if (target.relay || isS3Location(target.location)) return store()
 
   const before = await listPacks(repository)
   const result = await store()

@@ -7,10 +7,10 @@ import { hostname } from 'node:os'
 import { buffer, text } from 'node:stream/consumers'
 import type { RepositoryAccess } from '../backup-format/index.ts'
 import { type Chunks, type StreamCommand, streamTool } from '../exec/index.ts'
-import type { BackupTargetAccess } from '../node-items/index.ts'
 import { createKeyedQueue } from '../runtime/index.ts'
 import { type ResticOptions, resticCommand } from './command.ts'
 import { BackupError } from './errors.ts'
+import type { ReachedTarget } from './relayed-files.ts'
 import { deleteFile, deletePartialPacks, listTarget, locate } from './target.ts'
 
 /** A stored file. */
@@ -27,7 +27,7 @@ export interface ResticSnapshot {
 /** Methods throw BackupError. Reading takes no lock, so it works on a full or read-only target. */
 export interface Repository {
   readonly name: string
-  readonly target: BackupTargetAccess
+  readonly target: ReachedTarget
   readonly options: ResticOptions
   /** Runs a command that only reads. It fails at once if a pack is missing. */
   query(args: readonly string[], onStderr?: (text: string) => void): Promise<Buffer>
@@ -73,7 +73,7 @@ const initializations = createKeyedQueue(Number.POSITIVE_INFINITY)
 
 /** Returns a handle without contacting the target. */
 export function openRepository(
-  target: BackupTargetAccess,
+  target: ReachedTarget,
   access: RepositoryAccess,
   options: ResticOptions = {},
 ): Repository {

@@ -7,10 +7,10 @@ import { hash } from 'node:crypto'
 import { basename } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { isS3Location, MARKER_REPOSITORY } from '../backup-format/index.ts'
-import { isCode, KeelsonError } from '../errors/index.ts'
+import { assert, isCode, KeelsonError } from '../errors/index.ts'
 import { createLocalRunner, streamTool } from '../exec/index.ts'
-import type { BackupTargetAccess } from '../node-items/index.ts'
 import { BackupError, explainFailure } from './errors.ts'
+import type { ReachedTarget } from './relayed-files.ts'
 import { deleteObject, getObject, listObjects, putObject } from './s3.ts'
 
 /** Enough for the packs of a repository of 50 TiB. */
@@ -22,16 +22,18 @@ const LOCAL_FILE_SYSTEMS: ReadonlySet<string> = new Set(
 )
 
 /** The URL or absolute path of a file in a target. */
-export function locate({ location }: BackupTargetAccess, path: string): string {
+export function locate({ location }: ReachedTarget, path: string): string {
   return `${location.replace(/(?<!\/)\/+$/, '')}/${path}`
 }
 
 /** The names directly below `path`; empty if it does not exist. */
 export async function listTarget(
-  target: BackupTargetAccess,
+  target: ReachedTarget,
   path: string,
   signal?: AbortSignal,
 ): Promise<string[]> {
+  if (target.relay) return (await target.relay.call({ type: 'List', path })).names ?? []
+
   if (isS3Location(target.location)) {
     return [...(await listObjects(target, path, 'Children', signal)).keys()]
   }
@@ -42,10 +44,12 @@ export async function listTarget(
 
 /** The sizes of all files below `path`, by their base name. */
 export async function listFiles(
-  target: BackupTargetAccess,
+  target: ReachedTarget,
   path: string,
   signal?: AbortSignal,
 ): Promise<Map<string, number>> {
+  if (target.relay) return new Map((await target.relay.call({ type: 'ListFiles', path })).sizes)
+
   if (isS3Location(target.location)) {
     const sizes = await listObjects(target, path, 'Descendants', signal)
     return new Map([...sizes].map(([key, sizeBytes]) => [basename(key), sizeBytes]))
@@ -58,10 +62,12 @@ export async function listFiles(
 
 /** The SHA-256 of a file; undefined if it does not exist. */
 export async function hashFile(
-  target: BackupTargetAccess,
+  target: ReachedTarget,
   path: string,
   signal?: AbortSignal,
 ): Promise<string | undefined> {
+  if (target.relay) return (await target.relay.call({ type: 'Hash', path })).sha256
+
   if (!isS3Location(target.location)) {
     return (
       (await runOnFile(target, ['sha256sum', '--zero'], path, signal)).slice(0, 64) || undefined
@@ -74,11 +80,12 @@ export async function hashFile(
 
 /** Drops a file from this computer's page cache, which would hide what a share has stored. */
 export async function evictFile(
-  target: BackupTargetAccess,
+  target: ReachedTarget,
   path: string,
   signal?: AbortSignal,
 ): Promise<void> {
-  if (isS3Location(target.location)) return
+  // The node of a relay does this itself.
+  if (target.relay || isS3Location(target.location)) return
 
   // The read that follows reports a missing or unreadable file.
   const args = [`if=${locate(target, path)}`, 'iflag=nocache', 'count=0', 'status=none']
@@ -89,7 +96,7 @@ export async function evictFile(
 
 /** Creates or replaces a file in an existing directory. A failure can leave part of it. */
 export async function writeFile(
-  target: BackupTargetAccess,
+  target: ReachedTarget,
   path: string,
   data: Buffer,
   signal?: AbortSignal,
@@ -110,11 +117,16 @@ export async function writeFile(
 
 /** Renames a file, if it exists. */
 export async function moveFile(
-  target: BackupTargetAccess,
+  target: ReachedTarget,
   from: string,
   to: string,
   signal?: AbortSignal,
 ): Promise<void> {
+  if (target.relay) {
+    await target.relay.call({ type: 'Move', path: from, to })
+    return
+  }
+
   if (!isS3Location(target.location)) {
     await runOnFile(target, ['mv', locate(target, to)], from, signal)
     return
@@ -127,10 +139,7 @@ export async function moveFile(
 }
 
 /** The size of a directory target's file system; infinite if it is unknown, as for S3. */
-export async function targetBytes(
-  target: BackupTargetAccess,
-  signal?: AbortSignal,
-): Promise<number> {
+export async function targetBytes(target: ReachedTarget, signal?: AbortSignal): Promise<number> {
   if (isS3Location(target.location)) return Infinity
 
   const output = await runOnFile(target, ['stat', '--file-system', '--format=%b %S'], '', signal)
@@ -140,7 +149,7 @@ export async function targetBytes(
 
 /** Whether the target is a directory on one of this computer's own disks. */
 export async function isLocalDirectory(
-  target: BackupTargetAccess,
+  target: ReachedTarget,
   signal?: AbortSignal,
 ): Promise<boolean> {
   if (isS3Location(target.location)) return false
@@ -151,35 +160,37 @@ export async function isLocalDirectory(
 
 /** Deletes one file, if it exists. */
 export async function deleteFile(
-  target: BackupTargetAccess,
+  target: ReachedTarget,
   path: string,
   signal?: AbortSignal,
 ): Promise<void> {
-  if (isS3Location(target.location)) await deleteObject(target, locate(target, path), signal)
+  if (target.relay) await target.relay.call({ type: 'Delete', path })
+  else if (isS3Location(target.location)) await deleteObject(target, locate(target, path), signal)
   else await runOnFile(target, ['rm'], path, signal)
 }
 
 /** Deletes the half-written packs that a stopped restic leaves in a directory and never prunes. */
 export async function deletePartialPacks(
-  target: BackupTargetAccess,
+  target: ReachedTarget,
   repository: string,
   signal?: AbortSignal,
 ): Promise<void> {
   if (isS3Location(target.location)) return
 
-  await runOnFile(target, ['find', '-name', '*-tmp-*', '-delete'], `${repository}/data`, signal)
+  if (target.relay) {
+    await target.relay.call({ type: 'DeletePartialPacks', path: repository })
+  } else {
+    await runOnFile(target, ['find', '-name', '*-tmp-*', '-delete'], `${repository}/data`, signal)
+  }
 }
 
 /** Whether the location has been initialized as a target. */
-export async function isTarget(target: BackupTargetAccess, signal?: AbortSignal): Promise<boolean> {
+export async function isTarget(target: ReachedTarget, signal?: AbortSignal): Promise<boolean> {
   return (await listTarget(target, MARKER_REPOSITORY, signal)).includes('config')
 }
 
 /** Keeps backups from being written to an empty mount point, or being declared lost there. */
-export async function requireTarget(
-  target: BackupTargetAccess,
-  signal?: AbortSignal,
-): Promise<void> {
+export async function requireTarget(target: ReachedTarget, signal?: AbortSignal): Promise<void> {
   if (await isTarget(target, signal)) return
 
   const advice = isS3Location(target.location)
@@ -190,12 +201,14 @@ export async function requireTarget(
 }
 
 /** Uses a process, because a hung NFS mount would block this process's I/O threads for good. */
-async function runOnFile(
-  target: BackupTargetAccess,
+export async function runOnFile(
+  target: ReachedTarget,
   [file, ...args]: readonly [string, ...string[]],
   path: string,
   signal: AbortSignal | undefined,
 ): Promise<string> {
+  assert(!target.relay, `a relay does not offer ${file}`)
+
   const command = {
     file,
     args: [locate(target, path), ...args],

@@ -37,7 +37,7 @@ export interface GrpcTransportOptions {
 /** A transport, and how to give its connections up. */
 export interface GrpcTransport
   extends SessionTransport,
-    Pick<NodeDriverDeps, 'readUpload' | 'writeExport' | 'pollImport'> {
+    Pick<NodeDriverDeps, 'readUpload' | 'writeExport' | 'pollImport' | 'pollStateFiles'> {
   close(): void
 }
 
@@ -119,6 +119,12 @@ export function createGrpcTransport(options: GrpcTransportOptions): GrpcTranspor
       const options = { signal, timeoutMs: 600_000 }
       const response = await callUnary(way, AgentServiceService.writeExport, request, options)
       return Number(response.receivedBytes)
+    },
+    async pollStateFiles(jobUid, last, signal) {
+      const way = channelFor(await credentials.source(signal))
+      const poll = { jobUid, answer: last && { ...last, data: Buffer.from(last.data) } }
+      const options = { signal, timeoutMs: 60_000 }
+      return (await callUnary(way, AgentServiceService.pollStateFiles, poll, options)).request
     },
     async pollImport(result, signal) {
       const way = channelFor(await credentials.source(signal))

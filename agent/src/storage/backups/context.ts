@@ -5,11 +5,18 @@
 
 import type { ItemStatus } from '@keelson/shared/node-items'
 import { BackupError } from '@keelson/shared/restic'
-import type { Environment, NodeStorage } from '../../reconcile/index.ts'
+import type { Clock } from '@keelson/shared/runtime'
+import type { Environment, NodeStorage, RelayedFileMessage } from '../../reconcile/index.ts'
 
 /** The dependencies of a running job. */
 export interface JobContext {
   readonly signal: AbortSignal
+  readonly clock: Clock
+  /** `pollStateFiles` for this job. */
+  readonly pollFiles: (
+    answer: RelayedFileMessage | undefined,
+    signal: AbortSignal,
+  ) => Promise<RelayedFileMessage | undefined>
   readonly storage: NodeStorage
   readonly temporaryDirectory: string
   readonly log: Environment['log']

@@ -3,10 +3,15 @@ import { mkdir } from 'node:fs/promises'
 import { assert, KeelsonError } from '@keelson/shared/errors'
 import { findTool } from '@keelson/shared/exec'
 import type { DesiredItem } from '@keelson/shared/model'
-import { decodeItem, type ItemSpec } from '@keelson/shared/node-items'
+import { decodeItem, type ItemSpec, STATE_RELAY_CAPABILITY } from '@keelson/shared/node-items'
 import { BackupError } from '@keelson/shared/restic'
 import type { Timer } from '@keelson/shared/runtime'
-import { type BatchDriver, type DriverContext, describeError } from '../../reconcile/index.ts'
+import {
+  type BatchDriver,
+  type DriverContext,
+  describeError,
+  type NodeDriverDeps,
+} from '../../reconcile/index.ts'
 import { type JobContext, JobError } from './context.ts'
 import { type JobReport, openResultStore } from './results.ts'
 import { runTask } from './tasks.ts'
@@ -57,6 +62,7 @@ function mustWaitForOtherJobs(
  */
 export function createBackupDriver(
   directory: string,
+  pollStateFiles: NodeDriverDeps['pollStateFiles'],
   context: DriverContext,
 ): BatchDriver<'backupJob'> {
   const { clock, cluster, log, storage, wake } = context
@@ -107,6 +113,8 @@ export function createBackupDriver(
 
     const result = await runTask(spec, {
       signal,
+      clock,
+      pollFiles: (answer, call) => pollStateFiles(uid, answer, call),
       storage,
       log,
       onProgress,
@@ -159,7 +167,7 @@ export function createBackupDriver(
     mode: 'Batch',
     name: 'backups',
     kinds: ['backupJob'],
-    capabilities: () => (hasRestic ? ['backupJob'] : []),
+    capabilities: () => (hasRestic ? ['backupJob', STATE_RELAY_CAPABILITY] : []),
     accept(items) {
       const present = items.filter(({ intent }) => intent === 'Present')
       desiredJobs = new Map(present.map((item) => [item.uid, item]))
@@ -206,8 +214,8 @@ export function createBackupDriver(
  * a deletion. This also applies to a cancelled job, which holds its restic lock for a moment.
  */
 function conflicts(a: JobSpec['task'], b: JobSpec['task']): boolean {
-  // A scan covers the whole target, and names no repository.
-  if (a.type === 'Scan' || b.type === 'Scan') return false
+  // Scans and relays name no repository.
+  if (!('repository' in a && 'repository' in b)) return false
   return a.repository.name === b.repository.name && (a.type === 'Delete' || b.type === 'Delete')
 }
 

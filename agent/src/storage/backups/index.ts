@@ -11,6 +11,7 @@ export { createBackupDriver }
 
 /** The driver module for the item kind "backupJob". */
 export const backupModule: DriverModule = {
-  real: (node) => (context) => createBackupDriver(join(node.dataDirectory, 'backups'), context),
+  real: (node) => (context) =>
+    createBackupDriver(join(node.dataDirectory, 'backups'), node.pollStateFiles, context),
   simulated: () => simulateBackups,
 }

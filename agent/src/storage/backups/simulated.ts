@@ -82,6 +82,8 @@ function simulate({ target: { location }, task }: ItemSpec<'backupJob'>): JobRep
 
       for (const backup of task.backups) target.backups.delete(backup)
       return ready({})
+    case 'Relay':
+      return failed('Other', 'a simulated node stores no files')
     case 'Restore':
     case 'Verify':
       return location.endsWith('/damaged')

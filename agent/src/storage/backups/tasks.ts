@@ -1,6 +1,6 @@
 /**
- * Dispatches a backup job to the handler for its task: check, scan, upload, commit, restore, verify
- * or delete.
+ * Dispatches a backup job to the handler for its task: check, scan, upload, commit, restore,
+ * verify, delete or relay.
  */
 
 import type { ItemSpec } from '@keelson/shared/node-items'
@@ -11,6 +11,7 @@ import { verifyBackup } from './download.ts'
 import { throwWithHealth } from './health.ts'
 import { commitBackup, deleteBackups } from './manifests.ts'
 import { requireDurable, requireWriter, withReserve } from './markers.ts'
+import { relayFiles } from './relay.ts'
 import { restoreDisk } from './restore.ts'
 import { scanTarget } from './scan.ts'
 import { uploadLayer } from './upload.ts'
@@ -28,6 +29,11 @@ export async function runTask(
 
   await requireTarget(target, context.signal)
   if (task.type === 'Scan') return scanTarget(target, task, context)
+
+  if (task.type === 'Relay') {
+    await requireDurable(target, context)
+    return relayFiles(target, context)
+  }
 
   const repository = openRepository(target, task.repository, context)
 

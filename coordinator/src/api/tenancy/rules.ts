@@ -243,6 +243,7 @@ export const RULES: Readonly<Record<string, TenantMethodRule>> = {
   ReadImageFile: 'closed',
   WriteExport: 'closed',
   PollImport: 'closed',
+  PollStateFiles: 'closed',
   ReadUploadedFile: 'closed',
   ListReadingFiles: 'closed',
   ReadReadingFile: 'closed',

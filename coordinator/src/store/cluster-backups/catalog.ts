@@ -11,8 +11,6 @@ import { pipeline } from 'node:stream/promises'
 import type { Repository, ResticSnapshot } from '@keelson/shared/restic'
 import type { AppendedFile } from '../index.ts'
 
-/** The restic repository, which all clusters that use the target share. */
-export const STATE_REPOSITORY = 'cluster-state'
 /** The name of the backup file in its snapshot. */
 export const STATE_FILE = 'keelson.backup'
 /** The name of an image file in its snapshot. */

@@ -2,13 +2,17 @@ import { hash } from 'node:crypto'
 import { appendFile, mkdir, mkdtempDisposable, readFile, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { MARKER_REPOSITORY, repositoryAccess } from '@keelson/shared/backup-format'
+import {
+  MARKER_REPOSITORY,
+  repositoryAccess,
+  STATE_REPOSITORY,
+} from '@keelson/shared/backup-format'
 import { openRepository } from '@keelson/shared/restic'
 import { createFakeClock } from '@keelson/shared/testing'
 import { expect, it } from 'vitest'
 import { createMemoryDisk, openMemoryStore, verifyBackup, writeBackup } from '../index.ts'
 import { openUploads } from '../uploads/index.ts'
-import { STATE_FILE, STATE_REPOSITORY } from './catalog.ts'
+import { STATE_FILE } from './catalog.ts'
 import {
   appendedImages,
   type ClusterBackupJob,
@@ -75,8 +79,9 @@ it('a backup schedule stores one cluster backup per run, ignores a truncated upl
 
   const from = { location, region: '', keyFile: join(location, 'key'), credentialsFile: undefined }
   await writeFile(from.keyFile, `\uFEFF${job.recoveryKey}\r\n`, 'utf16le')
-  await expect(uploadClusterBackup(job)).rejects.toThrow('finds no backup target')
+  await expect(uploadClusterBackup(job)).rejects.toThrow('no backup target was found')
   await mkdir(join(location, MARKER_REPOSITORY))
+  await writeFile(join(location, MARKER_REPOSITORY, 'config'), '')
 
   const first = await uploadClusterBackup(job)
   clock.set(1_000)

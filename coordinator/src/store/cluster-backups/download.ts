@@ -5,6 +5,7 @@ import {
   parseRecoveryKey,
   parseS3Credentials,
   repositoryAccess,
+  STATE_REPOSITORY,
 } from '@keelson/shared/backup-format'
 import { KeelsonError } from '@keelson/shared/errors'
 import { openRepository, type Repository, type ResticSnapshot } from '@keelson/shared/restic'
@@ -17,7 +18,6 @@ import {
   IMAGE_FILE,
   imageFileIn,
   imagesOf,
-  STATE_REPOSITORY,
 } from './catalog.ts'
 import type { ImageContent } from './image-files.ts'
 

@@ -3,4 +3,5 @@
  */
 export { downloadClusterBackup, printClusterBackups } from './download.ts'
 export * from './image-files.ts'
+export { startRestServer } from './rest-server.ts'
 export { type ClusterBackupJob, uploadClusterBackup } from './upload.ts'

@@ -4,19 +4,22 @@ import { createReadStream } from 'node:fs'
 import { mkdtempDisposable } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { MARKER_REPOSITORY, repositoryAccess } from '@keelson/shared/backup-format'
+import { Writable } from 'node:stream'
+import { pipeline } from 'node:stream/promises'
+import { READ_CYCLE_MS, repositoryAccess, STATE_REPOSITORY } from '@keelson/shared/backup-format'
 import { sameData } from '@keelson/shared/model'
-import type { BackupTargetAccess } from '@keelson/shared/node-items'
 import {
-  BackupError,
   indexStrayPacks,
   inspectRepository,
-  listTarget,
+  isFailure,
   openRepository,
   pruneDespiteDamage,
+  type ReachedTarget,
+  type ReadDepth,
   type Repository,
   type ResticSnapshot,
   repairRepository,
+  requireTarget,
 } from '@keelson/shared/restic'
 import type { Clock } from '@keelson/shared/runtime'
 import { expiredPoints, type Retention } from '../../kinds/index.ts'
@@ -30,7 +33,6 @@ import {
   imagesOf,
   markComplete,
   STATE_FILE,
-  STATE_REPOSITORY,
   tagOf,
 } from './catalog.ts'
 import type { ImageContent } from './image-files.ts'
@@ -41,7 +43,7 @@ export interface ClusterBackupJob
   readonly store: Store
   readonly clock: Clock
   readonly signal: AbortSignal
-  readonly target: BackupTargetAccess
+  readonly target: ReachedTarget
   readonly recoveryKey: string
   readonly retention: Retention
   readonly images?: readonly ImageContent[]
@@ -50,7 +52,32 @@ export interface ClusterBackupJob
 /** Repeating a job, as after a leader change, returns the backup that it already stored. */
 export async function uploadClusterBackup(job: ClusterBackupJob): Promise<ClusterBackup> {
   const repository = await prepareRepository(job)
-  const damaged = await findDamaged(repository)
+  try {
+    return await attemptUpload(repository, job, await dueRead(repository, job))
+  } catch (error) {
+    if (!isFailure(error, 'Damaged')) throw error
+
+    // restic has reused a corrupt chunk. Reading all data takes such chunks out of the index.
+    return attemptUpload(repository, job, 'All')
+  }
+}
+
+/** Scans cannot open this repository, so each run reads what became due since the last one. */
+async function dueRead(repository: Repository, job: ClusterBackupJob): Promise<ReadDepth> {
+  // An unreadable snapshot fails the listing until the repair has moved it aside.
+  const snapshots = await repository.snapshots().catch(() => [])
+  const [last] = completeBackups(snapshots.filter((one) => isOfSchedule(one, job)))
+  const to = job.clock.now()
+  const from = last && last.runStartedAt <= to ? last.runStartedAt : to - READ_CYCLE_MS
+  return { period: { from, to } }
+}
+
+async function attemptUpload(
+  repository: Repository,
+  job: ClusterBackupJob,
+  depth: ReadDepth,
+): Promise<ClusterBackup> {
+  const damaged = await findDamaged(repository, depth)
   const all = await repository.snapshots()
   const own = all.filter((one) => isOfSchedule(one, job))
   const intact = own.filter(({ id }) => !damaged.has(id))
@@ -73,8 +100,8 @@ export async function uploadClusterBackup(job: ClusterBackupJob): Promise<Cluste
 }
 
 /** Repairs the repository, and returns the IDs of the snapshots that remain unreadable. */
-async function findDamaged(repository: Repository): Promise<ReadonlySet<string>> {
-  if (!(await repairRepository(repository, 'Sample'))) return new Set()
+async function findDamaged(repository: Repository, depth: ReadDepth): Promise<ReadonlySet<string>> {
+  if (!(await repairRepository(repository, depth))) return new Set()
 
   let damage = await inspectRepository(repository, 'Sample')
   if (damage && (await indexStrayPacks(repository, damage))) {
@@ -115,23 +142,28 @@ async function storeImages(
     const fields = Object.entries({ ...file, imageOf: `${cluster}/${schedule}` })
     const tags = fields.map(([key, value]) => `${key}=${value}`)
     const known = stored.find((one) => sameData(imageFileIn(one), file))
-    ids.push(known?.id ?? (await repository.store(IMAGE_FILE, read(), tags)))
+    const id = known?.id ?? (await repository.store(IMAGE_FILE, read(), tags))
+    if (!known) await readBack(repository, id)
+
+    ids.push(id)
   }
 
   return ids
+}
+
+/** restic authenticates what it reads, so this fails unless the image is stored intact. */
+function readBack(repository: Repository, id: string): Promise<void> {
+  const discard = new Writable({ write: (_chunk, _encoding, done) => done() })
+  return pipeline(repository.read(id, IMAGE_FILE), discard)
 }
 
 async function prepareRepository(job: ClusterBackupJob): Promise<Repository> {
   const { recoveryKey, signal, target } = job
   const access = repositoryAccess(recoveryKey, STATE_REPOSITORY)
   const repository = openRepository(target, access, { signal })
-  // The coordinator does not run as root, so it cannot look inside a directory target's marker.
-  if (!(await listTarget(target, '', signal)).includes(MARKER_REPOSITORY)) {
-    throw new BackupError(
-      'Unreachable',
-      'the coordinator finds no backup target at its location; mount it on every coordinator, or use S3',
-    )
-  }
+
+  // The node of a relay checks this before each write.
+  if (!target.relay) await requireTarget(target, signal)
 
   await repository.ensure()
   return repository

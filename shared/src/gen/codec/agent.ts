@@ -31,6 +31,12 @@ export const importWriteResultCodec = to.record<pb.ImportWriteResult, model.Impo
   error: to.text,
 })
 
+export const stateFileMessageCodec = to.record<pb.StateFileMessage, model.StateFileMessage>({
+  id: to.text,
+  json: to.text,
+  data: to.bytes,
+})
+
 export const nodeTrustCodec = to.record<pb.NodeTrust, model.NodeTrust>({
   issuer: to.text,
   trusted: to.texts,

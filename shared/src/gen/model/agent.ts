@@ -40,6 +40,16 @@ export interface ImportWriteResult {
   readonly error: string
 }
 
+/** A request or answer, as shared/src/restic/relayed-files.ts defines them. */
+export interface StateFileMessage {
+  /** An answer has the ID of its request. */
+  readonly id: string
+  /** The operation or its result. */
+  readonly json: string
+  /** A chunk of an encrypted file. */
+  readonly data: Uint8Array
+}
+
 /** The CAs of a node, by fingerprint. */
 export interface NodeTrust {
   /** The CA that signed the node's certificate. */

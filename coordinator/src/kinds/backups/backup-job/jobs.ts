@@ -46,7 +46,12 @@ export function canRunJobs(state: StateView, node: string): boolean {
  * A node that can reach the target, as far as that is known: the preferred one, or else the least
  * busy. Nodes without a pool need not mount a directory, so they come last.
  */
-export function chooseNode(state: StateView, target: string, preferred = ''): string | undefined {
+export function chooseNode(
+  state: StateView,
+  target: string,
+  preferred = '',
+  capability = 'backupJob',
+): string | undefined {
   function doubt(node: string): number {
     const access = accessOf(state, target, node)
     if (!needsTargets(state, node) || access?.isSeparate) return 3
@@ -55,7 +60,10 @@ export function chooseNode(state: StateView, target: string, preferred = ''): st
 
   const usable = state.nodes
     .sortedIds()
-    .filter((one) => isOnline(state, one) && canRunJobs(state, one))
+    .filter(
+      (one) =>
+        isOnline(state, one) && state.nodes.get(one)!.status.capabilities.includes(capability),
+    )
 
   const load = (node: string): number => (node === preferred ? -1 : jobCount(state, node))
   return usable.sort((a, b) => doubt(a) - doubt(b) || load(a) - load(b))[0]

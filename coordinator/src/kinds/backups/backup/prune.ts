@@ -99,6 +99,7 @@ function obstacleOf(state: StateView, backup: BackupRecord): string | undefined 
 
   const isInTheWay = ({ node, phase, spec: { task }, target }: BackupJob): boolean =>
     target === meta.name &&
+    task.type !== 'Relay' &&
     (task.type === 'Check' || task.type === 'Scan' || task.repository.name === backup.repository) &&
     (phase !== 'Cancelled' || isOnline(state, node))
 

@@ -1,0 +1,2 @@
+/** Requests to nodes that are too large or too short-lived for their desired state. */
+export * from './poll-relay.ts'
