@@ -105,8 +105,6 @@ export const QUESTIONS: Readonly<Record<string, object | ((answers: Answers) => 
   CheckSpec: { kind: 'volume', name: 'pair', spec: { sizeBytes: 2 ** 30 } },
   CheckChanges: { calls: [{ method: 'ResizeVolume', request: { name: 'pair', sizeBytes: 1 } }] },
   UpdateLabels: { kind: 'volume', name: 'pair', setLabels: { a: 'b' }, dryRun },
-  DeleteNode: { name: 'sim-c-02', lost: true, dryRun },
-  ConfirmNodeOff: { name: 'sim-c-02', reason: 'no power', dryRun },
   CheckNodePower: { name: 'sim-c-02' },
   SetNodePower: { name: 'sim-c-02', action: 'NODE_POWER_ACTION_ON', dryRun },
   DrainNode: { name: 'sim-a-02', dryRun },
@@ -316,7 +314,12 @@ export const QUESTIONS: Readonly<Record<string, object | ((answers: Answers) => 
   ListTenantUsage: {},
 
   GetImage: { name: 'base' },
-  CreateImage: withSpecOf('GetImage', 'image', 'next'),
+  // The oldest samples cannot store a private image, the default, until their schema is upgraded.
+  CreateImage: ({ GetImage }) => ({
+    name: 'next',
+    spec: { ...GetImage.image?.spec, private: false },
+    dryRun,
+  }),
   DeleteImage: { name: 'unused', dryRun },
   UploadImageFile: { sha256: 'b'.repeat(64), sizeBytes: '1024' },
   ExportVolume: { name: 'none' },
@@ -338,5 +341,10 @@ export const QUESTIONS: Readonly<Record<string, object | ((answers: Answers) => 
   GetIdentity: {},
   CreateSignInCode: {},
   SignIn: ({ CreateSignInCode }) => ({ code: CreateSignInCode.code }),
+
+  // The deletion needs a real confirmation, which would change the responses above.
+  ConfirmNodeOff: { name: 'sim-c-02', reason: 'no power' },
+  DeleteNode: { name: 'sim-c-02', lost: true, dryRun },
+
   SignOut: {},
 }
