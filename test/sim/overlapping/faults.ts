@@ -115,10 +115,21 @@ async function reinstall({ admin, faults, host, newName }: Run, node: string): P
   return powerOn
 }
 
+/** The administrator deletes a node that is only partitioned, and whose guests may still run. */
+async function giveUpIsolated({ admin, faults, world }: Run, node: string): Promise<void> {
+  faults.isolate(node)
+  await sleep(world.clock, OFFLINE_MS)
+
+  const refusal = await admin.send('LoseNode', { node, acceptDataLoss: false })
+  if (!refusal) await sleep(world.clock, OFFLINE_MS)
+}
+
 async function destroy(run: Run, node: string): Promise<undefined> {
   if (run.destroyedNode !== undefined) return
 
   run.destroyedNode = node
+  if (run.world.rng.next() < 0.5) await giveUpIsolated(run, node)
+
   run.faults.destroy(node)
 
   await pause(run, 60_000)
