@@ -83,7 +83,7 @@ it("reports a node's disk as it fills, and places nothing there until it has spa
   for (const name of ['most', 'fill']) rmSync(join(disk, name))
   await untilDisk()
   expect(await run('volume create v --size 1MiB --pool b --dry-run')).toMatchObject({ code: 0 })
-}, 240_000)
+})
 
 it('reports the disk of the embedded store, also after a restart on it', async () => {
   const cluster = cleanup.use(await createCluster())
@@ -132,4 +132,4 @@ it('reports the disk of an etcd member, and names it once no coordinator can lea
   })
 
   expect(refusal).toContain(`0 B free in ${disk}/coordinator`)
-}, 240_000)
+})

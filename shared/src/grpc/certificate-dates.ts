@@ -5,7 +5,7 @@ import { presentedChain, validityOf } from '../pki/index.ts'
 const OUT_OF_DATE = /certificate (is not yet valid|has expired)/
 const TIMEOUT_MS = 2_000
 
-/** Adds the dates of the server's certificate and the local time. Other errors are returned as is. */
+/** Adds the dates of the server's certificate and the local time. Other errors are unchanged. */
 export async function withCertificateDates(
   error: KeelsonError,
   address: string,

@@ -76,7 +76,7 @@ export function createCredentials(options: CredentialsOptions): Credentials {
   let source: CertificateSource | undefined
   let isDisowned = false
   let notice: TrustNotice | undefined
-  /** A certificate that was out of date when it arrived, which shows only that the clocks differ. */
+  /** A certificate that was out of date on arrival, which shows only that the clocks differ. */
   let misdated: Identity | undefined
 
   async function take(next: Identity): Promise<CertificateSource> {
@@ -120,7 +120,7 @@ export function createCredentials(options: CredentialsOptions): Credentials {
     return source ?? use(identity)
   }
 
-  /** Replaces an out-of-date certificate, with a join token if the coordinator refuses to renew it. */
+  /** Replaces an out-of-date certificate, with a join token if its renewal is refused. */
   async function recover(old: Identity, signal: AbortSignal): Promise<CertificateSource> {
     try {
       return await replace(old, signal)

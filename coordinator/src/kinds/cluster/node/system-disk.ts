@@ -9,7 +9,7 @@ import {
 } from '@keelson/shared/model'
 import type { Draft } from '../../../state/index.ts'
 
-/** Returns the node with the condition, which exists only during a problem, and emits its events. */
+/** Sets the condition, which exists only during a problem, and emits its events. */
 export function withSystemDisk(
   draft: Draft,
   node: Node,

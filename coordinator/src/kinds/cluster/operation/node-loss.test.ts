@@ -95,7 +95,7 @@ function* faultsAt({ nodes, step }: Checkpoint): Generator<Fault> {
   }
 }
 
-/** A node that may run a VM must be fenced first. A VM whose only replica it has must be deleted. */
+/** A node that may run a VM must be fenced first. A VM with its only replica there must go. */
 function deleteNode({ attempt, run }: ModelCluster, node: string): void {
   if (!attempt('LoseNode', { node, acceptDataLoss: true })) return
 
