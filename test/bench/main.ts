@@ -41,6 +41,7 @@ const USUAL = [
   'quotas',
   'noisy-tenant',
   'networks',
+  'transit',
   'console',
   'cli',
 ]

@@ -36,6 +36,7 @@ const SUITES: Readonly<Record<string, () => Promise<(note: Note) => Promise<void
   quotas: async () => (await import('./tenants.ts')).benchQuotas,
   restart: async () => (await import('./kubernetes-restart.ts')).benchRestart,
   store: async () => (await import('./volumes.ts')).benchStore,
+  transit: async () => (await import('./transit/main.ts')).benchTransit,
   volumes: async () => (await import('./volumes.ts')).benchVolumes,
 }
 

@@ -31,8 +31,8 @@ export interface Host {
 export interface EncryptedNode extends Host {
   readonly name: string
   readonly address: string
-  /** The process ID of wireguard-go. */
-  readonly tunnelPid: number
+  /** The process ID of wireguard-go; undefined with the kernel's WireGuard. */
+  readonly tunnelPid: number | undefined
   /** Stores and applies this part of the node's spec. Without one, removes the tunnel. */
   apply(spec?: Pick<ItemSpec<'wireguard'>, 'dropsPlainText' | 'encrypts'>): Promise<void>
   /** Stores a desired state without a tunnel, in which these addresses are revoked. */
@@ -82,6 +82,7 @@ async function createHost(stack: AsyncDisposableStack): Promise<Host> {
 export async function startEncryptedNodes(
   stack: AsyncDisposableStack,
   count: number,
+  { prefersKernel = false } = {},
 ): Promise<{ readonly wire: Host; readonly nodes: readonly EncryptedNode[] }> {
   const { path } = stack.use(await mkdtempDisposable(join(tmpdir(), 'keelson-transit-')))
   for (const link of ['all', 'eth0', 'keelson-wg']) {
@@ -92,6 +93,9 @@ export async function startEncryptedNodes(
 
   const wire = await createHost(stack)
   await wire.sh('ip link add br0 up type bridge; ip address add 192.0.2.254/24 dev br0')
+
+  const probe = 'ip link add probe type wireguard && ip link delete probe && echo yes || true'
+  const usesKernel = prefersKernel && (await wire.sh(probe)) === 'yes'
 
   const members = await Promise.all(
     Array.from({ length: count }, async (_, index) => {
@@ -104,9 +108,13 @@ export async function startEncryptedNodes(
   async function startNode({ address, node }: (typeof members)[number]): Promise<EncryptedNode> {
     const host = await createHost(stack)
     await wire.sh(`ip link add ${node} up master br0 type veth peer name eth0 netns ${host.pid}`)
-    const tunnelPid = host.serve('wireguard-go', '--foreground', 'keelson-wg')
-    await host.sh(`ip address add ${address}/24 dev eth0; ip link set eth0 up
-      until wg show keelson-wg; do sleep 0.1; done`)
+    await host.sh(`ip address add ${address}/24 dev eth0; ip link set eth0 up`)
+
+    const tunnelPid = usesKernel
+      ? undefined
+      : host.serve('wireguard-go', '--foreground', 'keelson-wg')
+
+    if (tunnelPid) await host.sh('until wg show keelson-wg; do sleep 0.1; done')
 
     const peers = members.filter((member) => member.node !== node)
     const replication = { peers: peers.map((peer) => ({ ...peer, port: DRBD_PORT })) }

@@ -22,8 +22,9 @@ const FILE_SYSTEMS = ['agent', 'coordinator/src/store', 'test/kubernetes', ...BA
 const GUESTS = ['agent/src/vms', 'test/machines', 'test/bench/machines']
 const OVN = ['agent/src/networks/ovn', 'agent/src/vms/metadata', 'test/machines', 'test/networks']
 const SWITCHES = ['agent/src/hardware', 'agent/src/networks', ...OVN, ...GUESTS]
+const TRANSIT_BENCH = 'test/bench/transit'
 /** Tests that send packets through WireGuard. */
-const TUNNELS = ['test/networks', 'test/bench/transit']
+const TUNNELS = ['test/networks', TRANSIT_BENCH]
 /** Tests on the Kubernetes node with real pods. */
 const PODS = ['test/kubernetes/node']
 const POD_ISOLATION = 'test/kubernetes/pod-isolation'
@@ -40,7 +41,7 @@ const COMMON_TOOLS: readonly Tool[] = [
   ['mkfs.ext4', 'e2fsprogs', ['test/e2e', TENANT_CLUSTER, WALKTHROUGHS, ...FILE_SYSTEMS]],
   ['as', 'binutils', ['test/machines']],
   ['mkfs.xfs', 'xfsprogs', [TALOS_GUEST, ...FILE_SYSTEMS, 'test/machines']],
-  ['drbdadm', 'drbd-utils', ['agent/src/storage/drbd', 'test/lab/drbd']],
+  ['drbdadm', 'drbd-utils', ['agent/src/storage/drbd', 'test/lab/drbd', TRANSIT_BENCH]],
   ['spin', 'spin', ['test/model']],
   ['gcc', 'gcc', ['test/model']],
   ['/usr/include/stdio.h', 'libc6-dev', ['test/model']],
@@ -112,10 +113,14 @@ const INTEGRATION_TOOLS: readonly Tool[] = [
   ['ovn-controller', 'ovn-host', OVN],
   ['bird', 'bird2', ['test/networks']],
   ['/usr/lib/frr/bgpd', 'frr', ['test/networks']],
-  ['iperf3', 'iperf3', ['test/bench/networks']],
+  ['iperf3', 'iperf3', ['test/bench/networks', TRANSIT_BENCH]],
+  ['busybox', 'busybox-static', [TRANSIT_BENCH]],
+  ['dmsetup', 'dmsetup', [TRANSIT_BENCH]],
+  ['modprobe', 'kmod', [TRANSIT_BENCH]],
+  ['openssl', 'openssl', [TRANSIT_BENCH]],
   // Guests boot with it, and have no libraries.
   ['busybox', 'busybox-static', [TALOS_GUEST, ...SWITCHES, ...PODS, DKMS, 'test/lab/uml']],
-  ['nft', 'nftables', ['test/networks', POD_ISOLATION]],
+  ['nft', 'nftables', [...TUNNELS, POD_ISOLATION]],
   ['socat', 'socat', TUNNELS],
   ['wg', 'wireguard-tools', TUNNELS],
   ['wireguard-go', 'wireguard-go', TUNNELS],
