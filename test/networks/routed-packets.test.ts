@@ -29,7 +29,7 @@ const PREFIX = '2001:db8:100::/64'
 const FLOATING = '198.51.100.8'
 const [FIRST, SECOND] = GATEWAYS as [string, string]
 
-const world = createRoutedWorld()
+const world = createRoutedWorld({ hasAddresses: true })
 const speakers = new Map<TestNode, Runner>()
 const lost = new Set<TestNode>()
 let nodes: TestNodes

@@ -1,5 +1,10 @@
 /** A coordinator's state with two nodes and an external network that has routed ranges. */
-import { admitNetworkSpec, admitRouterSpec, vmsLackingIpv6 } from '@keelson/coordinator/kinds'
+import {
+  admitNetworkSpec,
+  admitRouterSpec,
+  networksWithNewSpeakers,
+  vmsLackingIpv6,
+} from '@keelson/coordinator/kinds'
 import {
   createPopulatedWorld,
   helloOf,
@@ -16,6 +21,7 @@ import {
   type Subnet,
 } from '@keelson/shared/model'
 import { ROUTED_NETWORKS } from '@keelson/shared/node-items'
+import { RECORD_SCHEMAS } from '../../coordinator/src/state/index.ts'
 
 /** The nodes that have the external network's bridge. Their tunnel addresses end in 1 and 2. */
 export const GATEWAYS: readonly string[] = NODES.slice(0, 2)
@@ -57,18 +63,19 @@ export const EXIT: NonNullable<RouterSpec['exit']> = {
   floatingAddresses: [],
 }
 
-/** The inventory section of a node that has these bridges. */
-export function bridges(names: readonly string[]): HardwareSection {
+/** The inventory section of a node with these bridges, which have `address` in a /24. */
+export function bridges(names: readonly string[], address?: string): HardwareSection {
   const meta = {
     name: 'nics',
-    sha256: names.join(),
+    sha256: [names, address].join(),
     collectMs: 1,
     collectedAt: 0,
     status: 'OK',
     gaps: [],
   }
 
-  const facts = { links: names.map((name) => ({ name })) }
+  const own = address && { ipAddresses: [address], ipSubnets: [address.replace(/\d+$/, '0/24')] }
+  const facts = { links: names.map((name) => ({ name, ...own })) }
   return { name: 'nics', meta, facts } as unknown as HardwareSection
 }
 
@@ -82,8 +89,8 @@ export interface RoutedWorld extends World {
   tell(): void
 }
 
-/** A world that has only the network "public". */
-export function createRoutedWorld(): RoutedWorld {
+/** A world that has only the network "public". With `hasAddresses`, its nodes are in it too. */
+export function createRoutedWorld({ hasAddresses = false } = {}): RoutedWorld {
   const base = createPopulatedWorld()
   const { run, state } = base
   const update = { expectedResourceVersion: 0 }
@@ -123,14 +130,21 @@ export function createRoutedWorld(): RoutedWorld {
     },
     tell() {
       run('AddIpv6Addresses', 'vms', { vms: vmsLackingIpv6(state) })
+      run('AssignSpeakerAddresses', 'networks', { networks: networksWithNewSpeakers(state) })
       run('TellCarriers', 'nodes', { carriers: pendingAssignments(state) })
     },
   }
 
+  const forms = { written: RECORD_SCHEMAS.newest, oldest: RECORD_SCHEMAS.newest }
+  run('SetRecordForms', 'forms', { forms })
+
   for (const node of state.nodes.sortedIds()) world.hello(node, [ROUTED_NETWORKS, 'bgp'])
 
-  for (const node of GATEWAYS) {
-    run('RecordInventory', node, { node, sections: [bridges(['br-ext'])] })
+  for (const [index, node] of GATEWAYS.entries()) {
+    run('RecordInventory', node, {
+      node,
+      sections: [bridges(['br-ext'], hasAddresses ? `192.0.2.${21 + index}` : undefined)],
+    })
   }
 
   world.network('public', PUBLIC)

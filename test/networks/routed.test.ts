@@ -297,11 +297,79 @@ describe('traces', () => {
   })
 })
 
+describe('the addresses of BGP speakers', () => {
+  const speakers = () => networks.present!(stored('public'), sight()).status.bgpSpeakers!
+  const addresses = () => speakers().map((speaker) => speaker.addresses.join())
+  const linkOf = (node: string) => [...presentSpecs('bgp', itemsOf(node)).values()][0]?.link
+
+  function record(node: string, names: readonly string[], address = '10.77.0.9'): void {
+    world.run('RecordInventory', node, { node, sections: [bridges(names, address)] })
+    world.tell()
+  }
+
+  beforeEach(() => {
+    for (const node of GATEWAYS) record(node, ['br-ext'])
+  })
+
+  it('come from the subnet, last through a reboot, and go to no router until BGP is off', () => {
+    world.network('public', { ...PUBLIC, bgp: BGP })
+    expect(addresses()).toEqual(['192.0.2.100', '192.0.2.101'])
+
+    record(FIRST, ['eth0'])
+    world.router('edge', { networks: [], exit: EXIT })
+    expect(world.state.table('router').get('edge')!.status.exitAddress).toBe('192.0.2.102')
+
+    record(NODES[2]!, ['br-ext'])
+    record(FIRST, ['br-ext'])
+    expect(addresses()).toEqual(['192.0.2.100', '192.0.2.101', '192.0.2.103'])
+    expect(linkOf(FIRST)).toEqual({ bridge: 'br-ext', vlanId: 0, addresses: ['192.0.2.100/24'] })
+
+    world.network('public', PUBLIC)
+    expect([...world.state.plugged.of('public').addresses]).toEqual(['192.0.2.102'])
+  })
+
+  it("are not assigned to a node that has its own, and do not prevent the network's deletion", () => {
+    record(FIRST, ['br-ext'], '192.0.2.21')
+    world.network('public', { ...PUBLIC, bgp: BGP })
+    world.tell()
+    expect(addresses()).toEqual(['192.0.2.21', '192.0.2.100'])
+    expect(linkOf(FIRST)).toBeUndefined()
+
+    world.run('DeleteNetwork', 'public', { name: 'public' })
+    expect(world.state.plugged.of('public').addresses.size).toBe(0)
+  })
+
+  it('are named as the cause if the subnet is full, or the peer is outside it', () => {
+    const [ipv4, ipv6] = PUBLIC.subnets!
+    const subnets = [{ ...ipv4!, excludedRanges: ['192.0.2.2-192.0.2.253'] }, ipv6!]
+    world.network('public', { ...PUBLIC, subnets, bgp: BGP })
+    expect(addresses()).toEqual(['192.0.2.254', ''])
+    expect(speakers()[1]!.message).toMatch(
+      /^no address on the subnet of 192.0.2.1: .* free address/,
+    )
+
+    world.network('public', {
+      ...PUBLIC,
+      bgp: { ...BGP, peers: [{ ...PEER, address: '10.9.9.1' }] },
+    })
+    expect(speakers()[0]!.message).toMatch(
+      /^no address on the subnet of 10.9.9.1: .*--bgp-multihop/,
+    )
+  })
+})
+
 describe('BGP', () => {
   const reasons = (): unknown =>
     bgpDivergences(world.state, stored('public')).map(({ problem }) => problem.reason)
 
   beforeEach(() => {
+    for (const [index, node] of GATEWAYS.entries()) {
+      world.run('RecordInventory', node, {
+        node,
+        sections: [bridges(['br-ext'], `192.0.2.${21 + index}`)],
+      })
+    }
+
     world.network('public', { ...PUBLIC, bgp: BGP })
     world.tell()
   })
@@ -335,6 +403,8 @@ describe('BGP', () => {
     expect(reasons()).toEqual(['BgpDown'])
     report(FIRST)
     expect(reasons()).toEqual(['BgpSessionDown'])
+    report(SECOND, { message: 'no BFD session with 192.0.2.1' })
+    expect(reasons()).toEqual(['BfdSessionDown'])
     report(SECOND)
     expect(reasons()).toEqual([])
 

@@ -28,6 +28,8 @@ const BGP_CONFIG = `router bgp ${PEER.asn}
  neighbor nodes bfd
  neighbor 192.0.2.21 peer-group nodes
  neighbor 192.0.2.22 peer-group nodes
+ neighbor 192.0.2.100 peer-group nodes
+ neighbor 2001:db8::3 peer-group nodes
  address-family ipv4 unicast
   network 203.0.113.0/24
  exit-address-family
@@ -52,15 +54,18 @@ export interface Upstream {
   stop(): Promise<void>
 }
 
-/** Gives each node the bridge "br-ext" with an address from 192.0.2.21, and starts FRR. */
-export async function startUpstream(nodes: readonly TestNode[]): Promise<Upstream> {
+/** Gives each node the bridge "br-ext", by default with an address from .21, and starts FRR. */
+export async function startUpstream(
+  nodes: readonly TestNode[],
+  { hasAddresses = true } = {},
+): Promise<Upstream> {
   const [router, outside] = [await createNamespace(), await createNamespace()]
   const directory = await mkdtemp(join(tmpdir(), 'keelson-upstream-'))
 
   await connectOutside(router, outside)
 
   for (const [index, node] of nodes.entries()) {
-    await connectNode(router, node, `192.0.2.${21 + index}`)
+    await connectNode(router, node, hasAddresses ? `192.0.2.${21 + index}` : undefined)
   }
 
   await mkdir(join(directory, 'cgi-bin'))
@@ -141,7 +146,7 @@ async function connectOutside(router: Namespace, outside: Namespace): Promise<vo
 async function connectNode(
   router: Namespace,
   { node, vswitch }: TestNode,
-  address: string,
+  address: string | undefined,
 ): Promise<void> {
   await router.run(
     'ip',
@@ -164,6 +169,8 @@ async function connectNode(
   vswitch.ip('link', 'set', 'street', 'arp', 'off', 'up')
   vswitch.vsctl('add-br', 'br-ext', '--', 'set', 'Bridge', 'br-ext', 'datapath_type=netdev')
   vswitch.vsctl('add-port', 'br-ext', 'street')
+  if (address === undefined) return
+
   vswitch.ip('address', 'add', `${address}/24`, 'dev', 'br-ext')
   vswitch.ip('link', 'set', 'br-ext', 'up')
 }

@@ -8,6 +8,7 @@ import {
   assignmentSubject,
   DUAL_PRIMARY_MS,
   needsClosedRecord,
+  networksWithNewSpeakers,
   routersNeedingFailover,
   staleAssignments,
   TRACKED_KINDS,
@@ -71,8 +72,8 @@ function createSelector(
 
 /**
  * Sends changed networks, routers and VMs to their nodes, fails over NAT gateways, gives VMs the
- * addresses of a new routed prefix, attaches volumes on the nodes that are to run their VMs, and
- * records which VMs are in security groups.
+ * addresses of a new routed prefix and BGP speakers theirs, attaches volumes on the nodes that are
+ * to run their VMs, and records which VMs are in security groups.
  */
 export function createAssignmentController(
   deps: IsolationDeps & {
@@ -106,6 +107,11 @@ export function createAssignmentController(
       size: VMS_PER_COMMAND,
       subjectOf: (name) => `vm/${name}`,
       commandOf: (vms) => admission.plain('AddIpv6Addresses', ACTOR, { vms }),
+    })
+    await submitInBatches(deps, networksWithNewSpeakers(state), {
+      size: NODES_PER_COMMAND,
+      subjectOf: (name) => `network/${name}`,
+      commandOf: (networks) => admission.plain('AssignSpeakerAddresses', ACTOR, { networks }),
     })
 
     try {

@@ -6,6 +6,7 @@
 import {
   type FloatingIp,
   type LoadBalancer,
+  type Network,
   type Node,
   type Router,
   sameData,
@@ -98,6 +99,10 @@ interface RouterSeats extends Router {
   readonly probes?: Readonly<Record<string, readonly string[]>>
 }
 
+interface NetworkSeats extends Pick<Network, 'meta'> {
+  readonly speakerAddresses?: Readonly<Record<string, readonly string[]>>
+}
+
 const NOTHING: NetworkAllocations = {
   ports: new Map(),
   keys: new Set(),
@@ -173,7 +178,12 @@ function seatsOfNode({ unmanagedVms = [] }: NodeRecord): readonly Seat[] {
   return unmanagedVms.flatMap(({ ports }) => ports)
 }
 
+function seatsOfSpeakers({ meta, speakerAddresses = {} }: NetworkSeats): readonly Seat[] {
+  return Object.values(speakerAddresses).map((addresses) => ({ network: meta.name, addresses }))
+}
+
 const SEATS = {
+  network: seatsOfSpeakers,
   node: seatsOfNode,
   floatingIp: seatsOfFloatingIp,
   loadBalancer: seatsOfBalancer,

@@ -5684,6 +5684,7 @@ const BgpSpeakerShape: Shape = {
   node: '',
   announcing: false,
   message: '',
+  addresses: [''],
 }
 
 const ListNetworksResponseShape: Shape = {

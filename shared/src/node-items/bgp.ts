@@ -4,7 +4,29 @@
  */
 import { isIPv4 } from 'node:net'
 import * as v from 'valibot'
-import { cidr, datapathKey, type Infer, integer, ipAddress, text } from './fields.ts'
+import { parseSubnetOf } from '../ip/index.ts'
+import {
+  cidr,
+  datapathKey,
+  type Infer,
+  integer,
+  ipAddress,
+  physicalNetwork,
+  text,
+} from './fields.ts'
+
+/** How the names of the links with assigned addresses begin. The network's key follows. */
+export const SPEAKER_LINK_PREFIX = 'kbgp-'
+/** How a speaker's message begins if only BFD sessions are down. */
+export const BFD_DOWN = 'no BFD session'
+
+const link = v.object({
+  ...physicalNetwork.entries,
+  /** With their prefix lengths. */
+  addresses: v.array(
+    text('address', (one) => !one.includes('%') && parseSubnetOf(one) !== undefined),
+  ),
+})
 
 const asn = integer(1, 2 ** 32 - 1)
 
@@ -18,6 +40,8 @@ const spec = v.object({
   multihop: v.boolean(),
   /** Not checked here, because the error would quote it. */
   password: v.optional(v.string()),
+  /** Absent if the node has addresses of its own on the peers' subnets. */
+  link: v.optional(link),
   routes: v.array(v.object({ destination: cidr, nextHop: ipAddress })),
 })
 

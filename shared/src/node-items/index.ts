@@ -13,7 +13,7 @@ export type {
   RepositoryHealth,
 } from './backup-job.ts'
 export { backupFailure, STATE_RELAY_CAPABILITY } from './backup-job.ts'
-export type { BgpSpec } from './bgp.ts'
+export { BFD_DOWN, type BgpSpec, SPEAKER_LINK_PREFIX } from './bgp.ts'
 export { type BridgePortSpec, HOST_NAT, INTERFACE_NAME } from './bridge.ts'
 export * from './decode.ts'
 export * from './failover-timers.ts'

@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { KeelsonError } from '@keelson/shared/errors'
 import type { CommandRunner } from '@keelson/shared/exec'
 import { sleep, systemClock } from '@keelson/shared/runtime'
+import { sessionName } from './config.ts'
 import { askBird } from './control.ts'
 
 /** The state of a BGP session. */
@@ -12,6 +13,9 @@ export interface Session {
   readonly isEstablished: boolean
   /** BIRD's last error, such as "Socket: Connection refused"; empty if it has none. */
   readonly error: string
+  /** BIRD waits for an address on the peer's subnet, and sends nothing. */
+  readonly lacksAddress?: boolean
+  readonly isBfdDown?: boolean
 }
 
 /** A node's BIRD instance. */
@@ -33,6 +37,9 @@ const STOP_MS = 30_000
 const POLL_MS = 50
 /** A line of "show protocols": name, type, table, state, since, BGP state and last error. */
 const SESSION_LINE = /^(\w+) +BGP +\S+ +\w+ +[\d:.-]+(?: [\d:.]+)? *(\w*) *(.*?) *$/
+const BFD_PROTOCOL = /^\w+ +BFD +\S+ +up /
+/** A line of "show bfd sessions" begins with the peer, the interface and the state. */
+const BFD_DOWN_LINE = /^(\S+) +\S+ +(?:AdminDown|Down|Init) /
 
 /** Manages the node's BIRD, without starting it yet. */
 export function createBird({ directory, runner }: BirdOptions): Bird {
@@ -75,7 +82,11 @@ export function createBird({ directory, runner }: BirdOptions): Bird {
         throw new KeelsonError('UNAVAILABLE', 'BIRD has exited: see journalctl -t keelson-bird')
       }
 
-      return parseSessions(lines)
+      const hasBfd = lines.some((line) => BFD_PROTOCOL.test(line))
+      return parseSessions(
+        lines,
+        (hasBfd && (await askBird(socket, 'show bfd sessions', signal))) || [],
+      )
     },
 
     async remove(signal) {
@@ -93,11 +104,25 @@ export function createBird({ directory, runner }: BirdOptions): Bird {
   }
 }
 
-function parseSessions(lines: readonly string[]): ReadonlyMap<string, Session> {
+function parseSessions(
+  lines: readonly string[],
+  bfdLines: readonly string[],
+): ReadonlyMap<string, Session> {
+  const withoutBfd = bfdLines
+    .flatMap((line) => BFD_DOWN_LINE.exec(line)?.[1] ?? [])
+    .map(sessionName)
+
   const sessions = new Map<string, Session>()
   for (const line of lines) {
     const [, name, state, error = ''] = SESSION_LINE.exec(line) ?? []
-    if (name) sessions.set(name, { isEstablished: state === 'Established', error })
+    if (!name) continue
+
+    sessions.set(name, {
+      isEstablished: state === 'Established',
+      error,
+      lacksAddress: state === 'Idle' && /^$|Neighbor lost|Link down/.test(error),
+      isBfdDown: withoutBfd.includes(name),
+    })
   }
 
   return sessions

@@ -157,6 +157,7 @@ const rangeColumns: readonly Column<SubnetUsage>[] = [
 
 const speakerColumns: readonly Column<BgpSpeaker>[] = [
   { title: 'NODE', cell: ({ node }) => node },
+  { title: 'ADDRESS', cell: ({ addresses }) => addresses.join(',') },
   { title: 'ANNOUNCING', cell: ({ announcing }) => yesNo(announcing) },
   { title: 'MESSAGE', cell: ({ message }) => message },
 ]

@@ -17,7 +17,7 @@ const PUBLIC = Network.fromPartial({
   status: {
     hasBgpPassword: true,
     routedRanges: [{ cidr: '2001:db8:100::/48', totalAddresses: 65_536n, usedAddresses: 1n }],
-    bgpSpeakers: [{ node: 'n1', message: 'no session with 192.0.2.1' }],
+    bgpSpeakers: [{ node: 'n1', addresses: ['192.0.2.100'], message: 'no session with 192.0.2.1' }],
   },
 })
 
@@ -91,7 +91,7 @@ it('"network show" prints the routed ranges and BGP speakers, and "router show" 
   const { stdout } = await cluster.run('network show public')
   expect(stdout).toContain('AS 64512 to 192.0.2.1 (AS 64500), password')
   expect(stdout).toMatch(/2001:db8:100::\/48 +1\/65536 +\/64 prefixes/)
-  expect(stdout).toMatch(/n1 +no +no session with 192.0.2.1/)
+  expect(stdout).toMatch(/n1 +192.0.2.100 +no +no session with 192.0.2.1/)
   expect((await cluster.run('router show edge')).stdout).toMatch(
     /Routes to add on the upstream router:\n.*\n +198.51.100.8\/32 +192.0.2.100/,
   )

@@ -1,6 +1,8 @@
 /** Uninstalls the agent over SSH, and finds Keelson data that would be left behind. */
+
 import { dirname } from 'node:path'
 import type { RemoteHost } from '@keelson/shared/exec'
+import { SPEAKER_LINK_PREFIX } from '@keelson/shared/node-items'
 import { DRBD_DROP_INS } from '../host/index.ts'
 import {
   AGENT_DATA,
@@ -13,6 +15,14 @@ import {
 } from './agent-files.ts'
 
 const BGP_DIRECTORY = '/run/keelson/networks-bgp'
+
+/** The cluster may give a speaker's addresses to others. */
+const REMOVE_SPEAKER_LINKS = `
+    PATH="$PATH:/usr/sbin:/sbin"
+    for link in $(ls /sys/class/net | grep ^${SPEAKER_LINK_PREFIX}); do
+      ovs-vsctl --timeout=30 del-port "$link" || exit 0
+    done
+    nft delete table inet keelson-bgp`
 
 /** What the agent sets up for encryption in transit, which would block the next cluster's traffic. */
 const REMOVE_TUNNEL = `
@@ -51,6 +61,7 @@ export async function removeAgent(host: RemoteHost): Promise<void> {
     # BIRD outlives the agent, and would keep announcing its last routes.
     [ ! -S ${BGP_DIRECTORY}/bird.sock ] || birdc -s ${BGP_DIRECTORY}/bird.sock down >/dev/null
     rm -rf ${BGP_DIRECTORY}
+    (${REMOVE_SPEAKER_LINKS}) 2>/dev/null
     (${REMOVE_TUNNEL}) 2>/dev/null
     rm -rf ${AGENT_DIRECTORY} ${AGENT_DATA} ${UNIT_DROP_IN_DIRECTORY} /run/keelson/volumes /etc/drbd.d/keelson.res
     rm -f ${UNIT_FILE} ${SLICE_DROP_IN} ${SETTINGS_FILE} ${TOKEN_FILE} /run/keelson/machines/watchdog.json

@@ -178,6 +178,8 @@ export interface BgpSpeaker {
   readonly announcing: boolean
   /** Which sessions are down, and why; empty if all are established. */
   readonly message: string
+  /** Addresses from which it connects to directly connected peers. */
+  readonly addresses: readonly string[]
 }
 
 /** Observed state of a network. */

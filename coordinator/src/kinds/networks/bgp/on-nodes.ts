@@ -7,6 +7,7 @@ import { derivedUid } from '../../common/compose.ts'
 import type { TrackedOnNodes } from '../../common/on-nodes.ts'
 import { canSpeak, speakersOf } from '../network/bgp-speakers.ts'
 import type { RouterRecord } from '../network/records.ts'
+import { speakerLink } from '../network/speaker-addresses.ts'
 import { upstreamRoutes } from '../network/upstream-routes.ts'
 
 const routersByExternal = createGrouping<RouterRecord>(({ spec }) => spec.exit?.network ?? '')
@@ -33,6 +34,7 @@ export const onNodes: TrackedOnNodes<'bgp'> = {
       bfd,
       multihop,
       password: state.table('networkSecret').get(name)?.bgpPassword,
+      link: speakerLink(state, network, node),
       routes: announcedRoutes(state, name),
     }
 

@@ -1,4 +1,5 @@
 /** Says why the routes of an external network are not announced as requested. */
+import { BFD_DOWN } from '@keelson/shared/node-items'
 import type { StateView } from '../../../state/index.ts'
 import {
   type Divergence,
@@ -7,8 +8,8 @@ import {
   SETUP_DELAY_MS,
 } from '../../common/convergence.ts'
 import { isOnline } from '../../common/lookup.ts'
-import { speakerStatuses } from './bgp-speakers.ts'
 import type { NetworkRecord } from './records.ts'
+import { speakerStatuses } from './speaker-status.ts'
 
 const NOT_ANNOUNCED: Problem = {
   reason: 'BgpDown',
@@ -23,6 +24,13 @@ const SESSION_DOWN: Problem = {
   urgency: 'Soon',
   one: 'A BGP session of network {} is down',
   many: 'BGP sessions of {} networks are down',
+}
+
+const BFD_SESSION_DOWN: Problem = {
+  reason: 'BfdSessionDown',
+  urgency: 'Soon',
+  one: 'A BFD session of network {} is down, so a lost speaker goes unnoticed for minutes',
+  many: 'BFD sessions of {} networks are down, so a lost speaker goes unnoticed for minutes',
 }
 
 const ONE_SPEAKER: Problem = {
@@ -49,8 +57,13 @@ export function bgpDivergences(state: StateView, network: NetworkRecord): readon
   }
 
   // An offline node has its own finding.
-  if (unhealthy.some(({ node }) => isOnline(state, node))) {
-    return [{ problem: SESSION_DOWN, message, delayMs: OUTAGE_DELAY_MS }]
+  const reported = unhealthy.filter(({ node }) => isOnline(state, node))
+  if (reported.length > 0) {
+    // A speaker names its BGP problems first.
+    const isOnlyBfd = reported.every((speaker) => speaker.message.startsWith(BFD_DOWN))
+    return [
+      { problem: isOnlyBfd ? BFD_SESSION_DOWN : SESSION_DOWN, message, delayMs: OUTAGE_DELAY_MS },
+    ]
   }
 
   const hasOtherNodes = [...state.nodes.values()].filter(({ spec }) => !spec.witness).length > 1

@@ -1,9 +1,7 @@
-/** Selects the nodes that announce an external network's routes, and derives their status. */
-import { type BgpSpeaker, parseSelector } from '@keelson/shared/model'
+/** Selects the nodes that announce an external network's routes. */
+import { parseSelector } from '@keelson/shared/model'
 import { bridgeTo } from '../../../placement/index.ts'
 import type { StateView } from '../../../state/index.ts'
-import { assignmentRecordId } from '../../common/assignment.ts'
-import { isOnline } from '../../common/lookup.ts'
 import { hasLink } from './physical.ts'
 import type { NetworkRecord } from './records.ts'
 
@@ -28,19 +26,4 @@ export function speakersOf(state: StateView, { meta, spec }: NetworkRecord): rea
 /** Whether a node's agent knows the item. It reports by itself if BIRD is missing. */
 export function canSpeak(state: StateView, node: string): boolean {
   return state.nodes.get(node)?.status.capabilities.includes('bgp') ?? false
-}
-
-/** What each speaker last reported. */
-export function speakerStatuses(state: StateView, network: NetworkRecord): readonly BgpSpeaker[] {
-  return speakersOf(state, network).map((node) => {
-    const silent = (message: string): BgpSpeaker => ({ node, announcing: false, message })
-    if (!isOnline(state, node)) return silent('the node is offline')
-    if (!canSpeak(state, node)) return silent('its agent is too old; run keelson node upgrade')
-
-    const id = assignmentRecordId(node, { kind: 'bgp', name: network.meta.name })
-    const report = state.table('hostItem').get(id)
-    if (report?.phase !== 'Ready') return silent(report?.message || 'not set up yet')
-
-    return { node, announcing: true, message: report.message }
-  })
 }

@@ -10,6 +10,7 @@ import { decideAddIpv6Addresses } from './added-addresses.ts'
 import { decideCreateNetwork, decideDeleteNetwork, decideUpdateNetwork } from './network.ts'
 import { onNodes } from './on-nodes.ts'
 import { networks } from './resource.ts'
+import { decideAssignSpeakerAddresses } from './speaker-addresses.ts'
 import { tenancy } from './tenancy.ts'
 
 export { admitNetworkSpec } from './admit.ts'
@@ -29,6 +30,7 @@ declare module '../../common/command.ts' {
     }
     readonly DeleteNetwork: { readonly name: string }
     readonly AddIpv6Addresses: { readonly vms: readonly string[] }
+    readonly AssignSpeakerAddresses: { readonly networks: readonly string[] }
   }
 }
 
@@ -41,5 +43,6 @@ export const network = defineKind({
     UpdateNetwork: decideUpdateNetwork,
     DeleteNetwork: decideDeleteNetwork,
     AddIpv6Addresses: decideAddIpv6Addresses,
+    AssignSpeakerAddresses: decideAssignSpeakerAddresses,
   },
 })

@@ -22,6 +22,7 @@ import { ETHERNET_MTU, isInSharingScope, type NetworkRecord } from './records.ts
 import { claimPrefix, withStoredPrefix } from './routed-prefix.ts'
 import { isInRoutedRange, networksWithPrefixFrom } from './routed-ranges.ts'
 import { checkExternalRouting, requireRoutingAgents } from './routing-checks.ts'
+import { updateSpeakerAddresses } from './speaker-addresses.ts'
 import { refuseOverlappingSubnets } from './subnet-overlap.ts'
 import { assignableRanges, ipv6SubnetOf, slaacAddress } from './subnets.ts'
 import { allocateTunnelKeys, lowestFreeKeys } from './tunnel-keys.ts'
@@ -76,6 +77,7 @@ export function decideCreateNetwork(
   })
   checkSegment(state, draft.get('network', name)!)
   checkExternalRouting(state, draft.get('network', name)!)
+  updateSpeakerAddresses(draft, name)
 
   const where = isTunnel ? `segment ${key}` : `${spec.physicalNetwork}, VLAN ${vlanId || 'none'}`
   draft.event('Normal', 'NetworkCreated', `network/${name}`, where)
@@ -145,6 +147,7 @@ function followChange(draft: Draft, before: NetworkRecord): void {
   checkMappings(state, before, network.spec)
   checkMtu(state, network)
   checkDependents(draft, before)
+  updateSpeakerAddresses(draft, before.meta.name)
 
   const { router } = state.plugged.of(before.meta.name)
   if (router !== '') refuseOverlappingSubnets(draft, router)
@@ -180,7 +183,7 @@ export function decideDeleteNetwork(
   }
 
   const { addresses, ports, router } = state.plugged.of(name)
-  if (router !== '' || (ports.size === 0 && addresses.size > 0)) {
+  if (router !== '' || (ports.size === 0 && addresses.size > speakerAddressesOf(network).length)) {
     throw new KeelsonError(
       'FAILED_PRECONDITION',
       `network "${name}" is attached to a router; detach it first`,
@@ -202,11 +205,16 @@ export function decideDeleteNetwork(
 
   const meta = { ...network.meta, deletionRequestedAt: stamp.now }
   draft.put('network', name, { ...network, meta, status: { ...network.status, phase: 'Deleting' } })
+  updateSpeakerAddresses(draft, name)
   if (draft.get('networkSecret', name)) draft.remove('networkSecret', name)
 
   draft.event('Normal', 'NetworkDeleting', `network/${name}`, 'deletion requested')
   finishNetworkDeletion(draft, { kind: 'network', name })
   return draft.decision({ name })
+}
+
+function speakerAddressesOf({ speakerAddresses = {} }: NetworkRecord): readonly string[] {
+  return Object.values(speakerAddresses).flat()
 }
 
 function routersWith(state: StateView, network: string): readonly string[] {
@@ -311,11 +319,16 @@ function checkChange(state: StateView, before: NetworkRecord, spec: NetworkSpec)
     )
   }
 
-  const lost = [...addresses].find((one) => isLost(one) && !isInRoutedRange(spec, one))
+  const released = spec.bgp ? [] : speakerAddressesOf(before)
+  const lost = [...addresses].find(
+    (one) => isLost(one) && !isInRoutedRange(spec, one) && !released.includes(one),
+  )
   if (lost !== undefined) {
-    refuse(
-      `a floating IP, router or load balancer uses ${lost}, which would be outside the allocation range`,
-    )
+    const user = speakerAddressesOf(before).includes(lost)
+      ? 'BGP speaker'
+      : 'floating IP, router or load balancer'
+
+    refuse(`a ${user} uses ${lost}, which would be outside the allocation range`)
   }
 
   const slaacPrefix = spec.slaac && ipv6SubnetOf(spec)?.cidr

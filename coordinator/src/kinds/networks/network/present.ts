@@ -5,10 +5,10 @@ import type { Condition, NetworkNode, NetworkSpec, SubnetUsage } from '@keelson/
 import { bridgeTo, reachingNodes } from '../../../placement/index.ts'
 import type { NetworkAllocations, StateView } from '../../../state/index.ts'
 import { assignmentRecordId } from '../../common/assignment.ts'
-import { speakerStatuses } from './bgp-speakers.ts'
 import { INTEGRATION_BRIDGE, type NetworkRecord } from './records.ts'
 import { routedRangeUsage } from './routed-ranges.ts'
 import { nodesNeeding } from './routing.ts'
+import { speakerStatuses } from './speaker-status.ts'
 import { assignableRanges, countAddresses } from './subnets.ts'
 
 /** The network with its nodes and how much of it is used. */

@@ -30,6 +30,8 @@ export const ETHERNET_MTU = 1_500
 export interface NetworkRecord extends Network {
   /** The tunnel key, which stays unique in the cluster while any node may use it. */
   readonly key: number
+  /** The addresses that are assigned to BGP speakers, by node; absent for none. */
+  readonly speakerAddresses?: Readonly<Record<string, readonly string[]>>
   /** Given out last: numbers and addresses that come back rest until all others were used. */
   readonly last: {
     readonly portKey: number

@@ -17,6 +17,7 @@ import {
   ROOT_TENANT,
   type TenantEgress,
 } from '@keelson/shared/model'
+import { SPEAKER_LINK_PREFIX } from '@keelson/shared/node-items'
 import { createSelection, createTally, type StateView } from '../../../state/index.ts'
 import { ALL_OF_LAN } from '../../cluster/setting/lan-access.ts'
 import { SETTINGS } from '../../cluster/setting/settings.ts'
@@ -38,7 +39,10 @@ const DNS_PORT = 53
 
 const subnetLists = createTally((section: HardwareSection) => {
   const links = section.name === 'nics' ? (section.facts as NicFacts | undefined)?.links : undefined
-  return (links ?? []).flatMap(({ ipSubnets = [] }) => ipSubnets).join()
+
+  // A speaker's link is in an external network, and gives no access to the node.
+  const own = (links ?? []).filter(({ name }) => !name.startsWith(SPEAKER_LINK_PREFIX))
+  return own.flatMap(({ ipSubnets = [] }) => ipSubnets).join()
 })
 
 const administratorNetworks = createSelection(({ meta }: NetworkRecord) => !meta.tenant)

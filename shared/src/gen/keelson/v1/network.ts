@@ -367,6 +367,8 @@ export interface BgpSpeaker {
   announcing: boolean;
   /** Which sessions are down, and why; empty if all are established. */
   message: string;
+  /** Addresses from which it connects to directly connected peers. */
+  addresses: string[];
 }
 
 /** A network on one node. */
@@ -2108,7 +2110,7 @@ export const NetworkStatus: MessageFns<NetworkStatus> = {
 };
 
 function createBaseBgpSpeaker(): BgpSpeaker {
-  return { node: "", announcing: false, message: "" };
+  return { node: "", announcing: false, message: "", addresses: [] };
 }
 
 export const BgpSpeaker: MessageFns<BgpSpeaker> = {
@@ -2121,6 +2123,9 @@ export const BgpSpeaker: MessageFns<BgpSpeaker> = {
     }
     if (message.message !== "") {
       writer.uint32(26).string(message.message);
+    }
+    for (const v of message.addresses) {
+      writer.uint32(34).string(v!);
     }
     return writer;
   },
@@ -2162,6 +2167,14 @@ export const BgpSpeaker: MessageFns<BgpSpeaker> = {
             message.message = reader.string();
             continue;
           }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.addresses.push(reader.string());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2179,6 +2192,9 @@ export const BgpSpeaker: MessageFns<BgpSpeaker> = {
       node: isSet(object.node) ? globalThis.String(object.node) : "",
       announcing: isSet(object.announcing) ? globalThis.Boolean(object.announcing) : false,
       message: isSet(object.message) ? globalThis.String(object.message) : "",
+      addresses: globalThis.Array.isArray(object?.addresses)
+        ? object.addresses.map((e: any) => globalThis.String(e))
+        : [],
     };
   },
 
@@ -2193,6 +2209,9 @@ export const BgpSpeaker: MessageFns<BgpSpeaker> = {
     if (message.message !== "") {
       obj.message = message.message;
     }
+    if (message.addresses?.length) {
+      obj.addresses = message.addresses;
+    }
     return obj;
   },
 
@@ -2204,6 +2223,7 @@ export const BgpSpeaker: MessageFns<BgpSpeaker> = {
     message.node = object.node ?? "";
     message.announcing = object.announcing ?? false;
     message.message = object.message ?? "";
+    message.addresses = object.addresses?.map((e) => e) || [];
     return message;
   },
 };
