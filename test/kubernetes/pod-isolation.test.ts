@@ -127,6 +127,17 @@ it("a tenant's pod reaches DNS, the API server and the outside, but no server on
   expect(await ask(platform!, NFS)).not.toBe('')
 })
 
+it('no pod can ping the LAN, even without a policy', async () => {
+  const pings = (address: string) =>
+    platform!.run('busybox', 'ping', '-c1', '-W2', address).then(
+      () => true,
+      () => false,
+    )
+
+  await expect.poll(() => pings(OUTSIDE)).toBe(true)
+  expect([await pings(NAS), await pings(BMC)]).toEqual([false, false])
+})
+
 it('the administrator can allow one service, or everything, and a pod never keeps a privileged port', async () => {
   await allow(S3)
   await expect.poll(() => reachedBy(web!)).toEqual([S3, ...BY_DEFAULT])

@@ -78,7 +78,7 @@ export function networkTests(): void {
     await expectReach('shop', [shop, child, database, server], [bank, farBank, ...nodes])
     await expectReach('shop-dev', [shared], [shop, bank, farBank, database, ...nodes])
 
-    expect(await pings('bank', '192.0.2.13')).toBe(true)
+    expect(await pings('bank', '192.0.2.13')).toBe(false)
     for (const pod of [shop, child]) expect(await pings('bank', pod.split(' ')[0]!)).toBe(false)
 
     // Pausing kube-router keeps its rules away for the whole probe.

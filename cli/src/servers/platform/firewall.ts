@@ -1,9 +1,10 @@
 /** Keeps pods from the nodes' services, and VMs from pods. */
-import { addressOf, NAT_INTERFACE } from '../setup/index.ts'
+import { addressOf, NAT_INTERFACE, subnetOf } from '../setup/index.ts'
 import { CONTROL_PORTS, POD_INTERFACES, WORKER_PORTS } from './layout.ts'
 import type { PlatformNode, PlatformPlan } from './survey.ts'
 
 const MAX_POD_CONNECTIONS = 65_536
+const PRIVATE = ['10.0.0.0/8', '100.64.0.0/10', '172.16.0.0/12', '192.168.0.0/16', '198.18.0.0/15']
 
 /** The nftables rules of every Kubernetes node. `nodes` includes a witness. */
 export function renderFirewall(
@@ -14,6 +15,7 @@ export function renderFirewall(
   const subnets = `{ ${podSubnet}, ${serviceSubnet} }`
   const links = nodes.flatMap(({ survey }) => survey.links).filter(({ name }) => name !== pods)
   const addresses = new Set(links.flatMap((link) => link.addresses.map(addressOf)))
+  const lan = new Set([...PRIVATE, ...links.flatMap((link) => link.addresses.map(subnetOf))])
   const { api, ...internal } = { ...WORKER_PORTS, ...CONTROL_PORTS }
 
   return `# Written by keelson platform install.
@@ -23,6 +25,12 @@ table inet keelson-kubernetes {
   set nodes {
     type ipv4_addr
     elements = { ${[...addresses].join(', ')} }
+  }
+  set lan {
+    type ipv4_addr
+    flags interval
+    auto-merge
+    elements = { ${[...lan].join(', ')} }
   }
   set connections {
     type ipv4_addr
@@ -42,6 +50,8 @@ table inet keelson-kubernetes {
     iifname "${pods}" ct state new add @connections { ip saddr ct count over ${MAX_POD_CONNECTIONS} } drop
     iifname "${pods}" ip daddr 169.254.0.0/16 drop
     iifname "${pods}" ip daddr @nodes goto pod_to_node
+    # kube-router applies no policy to pings, so tenants could map the servers' network.
+    iifname "${POD_INTERFACES['kube-router']}" icmp type echo-request ip daddr @lan drop
     # Others reach pods only through a load balancer, which checks their address before SNAT hides it.
     ip saddr != ${podSubnet} ip saddr != @nodes ct original ip daddr ${subnets} drop
     iifname "${NAT_INTERFACE}" ct original ip daddr ${subnets} drop
