@@ -2,7 +2,7 @@
 import { tenantEgressCodec } from '@keelson/shared/codec'
 import type { Destination } from '@keelson/shared/ip'
 import { sameData, type TenantEgress } from '@keelson/shared/model'
-import type { KubeObject, ObjectKind } from '../../api-server/index.ts'
+import { readApiEndpoints } from '../../api-server/index.ts'
 import type { ControllerContext } from '../context.ts'
 import { readSettings } from '../settings/index.ts'
 
@@ -27,18 +27,6 @@ export const SURROUNDINGS_KEY = 'surroundings'
 
 const POLL_MS = 5_000
 
-const ENDPOINTS: ObjectKind = {
-  apiVersion: 'discovery.k8s.io/v1',
-  kind: 'EndpointSlice',
-  plural: 'endpointslices',
-  namespaced: true,
-}
-
-interface Slice extends KubeObject {
-  readonly endpoints?: readonly { readonly addresses: readonly string[] }[] | null
-  readonly ports?: readonly { readonly port: number }[] | null
-}
-
 /** Reads nothing until it is called. */
 export function watchSurroundings(world: ControllerContext): SurroundingsWatch {
   let known: Surroundings | undefined
@@ -53,7 +41,7 @@ export function watchSurroundings(world: ControllerContext): SurroundingsWatch {
       return known
     },
     async poll(onChange) {
-      const fresh = await read(world)
+      const fresh = await read(world, known)
       const isChanged = known !== undefined && !sameData(known, fresh)
       known = fresh
       if (isChanged) onChange()
@@ -62,10 +50,13 @@ export function watchSurroundings(world: ControllerContext): SurroundingsWatch {
   }
 }
 
-async function read({ api, cluster }: ControllerContext): Promise<Surroundings> {
+async function read(
+  { api, cluster }: ControllerContext,
+  before?: Surroundings,
+): Promise<Surroundings> {
   const { tenantEgress } = await cluster.api.settings.getSettings({})
   const { podSubnet } = await readSettings(api)
-  const apiServers = await apiServersOf(api)
+  const apiServers = await apiServersOf(api, before?.apiServers ?? [])
   const kinds = await api.kindsIn('cilium.io/v2')
 
   const rules = tenantEgress && tenantEgressCodec.read(tenantEgress, 'tenantEgress')
@@ -77,15 +68,18 @@ async function read({ api, cluster }: ControllerContext): Promise<Surroundings> 
   }
 }
 
-async function apiServersOf(api: ControllerContext['api']): Promise<readonly Destination[]> {
-  const query = { labelSelector: 'kubernetes.io/service-name=kubernetes' }
-  const slices = await api.list<Slice>(ENDPOINTS, { namespace: 'default', query })
+/**
+ * An API server leaves the list while it restarts. It stays allowed, so that a restart neither
+ * rewrites every tenant's policies nor has pods wait for them.
+ */
+async function apiServersOf(
+  api: ControllerContext['api'],
+  before: readonly Destination[],
+): Promise<readonly Destination[]> {
+  const { addresses, port } = await readApiEndpoints(api)
+  if (port === undefined) return before
 
-  return slices.flatMap(({ endpoints, ports }) =>
-    (endpoints ?? [])
-      .flatMap(({ addresses }) => addresses)
-      .toSorted()
-      .map((address) => `${address}/${address.includes(':') ? 128 : 32}`)
-      .flatMap((cidr) => (ports ?? []).map(({ port }) => ({ cidr, port }))),
-  )
+  const listed = addresses.map((address) => `${address}/${address.includes(':') ? 128 : 32}`)
+  const cidrs = new Set([...before.map(({ cidr }) => cidr), ...listed])
+  return [...cidrs].sort().map((cidr) => ({ cidr, port }))
 }
