@@ -78,7 +78,9 @@ export async function startPodNetwork(
     'sh',
     '-ec',
     `ip link set eth0 up
-    for one in ${ROUTER}/24 ${CONTROL_NODE} ${lanAddresses.join(' ')}; do ip address add $one dev eth0; done`,
+    for one in ${ROUTER}/24 ${CONTROL_NODE} ${lanAddresses.join(' ')}; do
+      ip address add $one dev eth0
+    done`,
   )
 
   await loadFirewall(node, kubernetes.directory)

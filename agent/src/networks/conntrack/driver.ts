@@ -1,6 +1,6 @@
 /**
- * Limits the conntrack zones that OVN has given to ports and routers. It asks Open vSwitch directly,
- * because OVN has options for that only from release 24.09.
+ * Limits the conntrack zones that OVN has given to ports and routers. It asks Open vSwitch
+ * directly, because OVN has options for that only from release 24.09.
  */
 import { dirname } from 'node:path'
 import type { CommandRunner } from '@keelson/shared/exec'

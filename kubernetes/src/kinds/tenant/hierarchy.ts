@@ -11,7 +11,6 @@ import {
   tenantObjectKey,
 } from '../../cluster/index.ts'
 import type { AppObject } from '../apps-group/index.ts'
-import type { Direction } from './network.ts'
 import type { EnforcedTenantSpec } from './spec.ts'
 import type { Surroundings } from './surroundings.ts'
 
@@ -44,7 +43,7 @@ export interface ResolvedTenant {
   readonly suspendedFrom?: string | undefined
   readonly surroundings?: Surroundings
   /** The directions that any of its security groups restricts. */
-  readonly groupLimits?: readonly Direction[]
+  readonly groupLimits?: readonly ('egress' | 'ingress')[]
 }
 
 /** Tenants by "namespace/name". */
