@@ -23,7 +23,7 @@ node_modules/.installed: package.json package-lock.json
 install: node_modules/.installed ## Install the npm dependencies
 
 CONSOLE := dist/console/index.html
-$(CONSOLE): node_modules/.installed $(shell find console shared/src/web shared/src/gen/web.ts -type f)
+$(CONSOLE): node_modules/.installed $(shell find console shared/src/web shared/src/session-key shared/src/gen/web.ts -type f)
 	node console/build.ts
 
 run: $(CONSOLE) ## Start a coordinator and this node's agent [DATA=dir] [PORT=n] [KUBECONFIG=file]

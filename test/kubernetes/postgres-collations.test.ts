@@ -1,4 +1,4 @@
-/** A Postgres app keeps its base image unless asked, and rebuilds the indexes that a new one breaks. */
+/** A Postgres app keeps its base image unless asked, and reindexes on a new one. */
 import { execFileSync } from 'node:child_process'
 import { globSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'

@@ -56,7 +56,7 @@ export function buildImage(script: string, ...args: string[]): string {
   return execFileSync(join(import.meta.dirname, 'image', script), args, { encoding: 'utf8' }).trim()
 }
 
-/** Does what an operator's Debian installer would: network, mirror, host key and a user with sudo. */
+/** Does what an operator's Debian installer would: network, mirror, host key and a sudo user. */
 export async function installServer(host: LabServer, { home }: Workstation): Promise<void> {
   const { name, password } = OPERATOR
   await host.ok(`set -e

@@ -1,5 +1,5 @@
 /**
- * What tenants reach, with real packets. The coordinator's decisions drive real OVN on a node with a
+ * What tenants reach, with real packets. The coordinator drives real OVN on a node with a
  * bridged uplink. A stand-in server on the nodes' subnet, and one outside, answer over HTTP.
  */
 import { join } from 'node:path'

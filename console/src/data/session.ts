@@ -8,7 +8,7 @@
 import { callApi, readCookie, serverNow, sessionKeyCookieName, signOut } from '@keelson/shared/web'
 
 const KEY_COOKIE = sessionKeyCookieName(location.origin)
-/** How long the key alone lasts: for the request that begins a session, and the one that ends it. */
+/** How long the key alone lasts: for the requests that begin and end a session. */
 const SIGN_IN_SECONDS = 300
 const SIGN_OUT_SECONDS = 3
 /** Browsers have no common event for a changed cookie. */

@@ -27,7 +27,7 @@ function isStorable({ forms, state }: Pipeline, kind: RecordKind): boolean {
   return forms.has(kind, storedSchemaVersions(state.cluster.get('info')).written)
 }
 
-/** Creates the missing records of the root tenant and of resource owners. Returns whether it did. */
+/** Creates the missing records of the root tenant and of resource owners; true if it did. */
 export async function createMissingTenants(deps: TenantDeps): Promise<boolean> {
   const { admission, pipeline } = deps
   // A coordinator of an older version may still have to read what is stored.

@@ -10,7 +10,7 @@ interface Parts {
   readonly admission: Admission
 }
 
-/** Distributes the revoked addresses and the WireGuard keys, and takes the next step of a rollout. */
+/** Distributes revoked addresses and WireGuard keys, and takes the next step of a rollout. */
 export async function advanceEncryption({ admission, pipeline }: Parts): Promise<void> {
   const keys = [...pipeline.state.hostKeys.values()]
   if (keys.some(({ revokedAt, revokedPeers }) => revokedAt !== undefined || revokedPeers)) {

@@ -3,7 +3,7 @@
  * the token's secret is encrypted with it, so the cookie is worthless once the key is gone.
  */
 import { createHash } from 'node:crypto'
-import { readCookie, sessionKeyCookieName } from '../web/session-key.ts'
+import { readCookie, sessionKeyCookieName } from '../session-key/index.ts'
 
 /** Reads a header of the request. */
 type Header = (name: 'cookie' | 'origin') => string | undefined

@@ -120,7 +120,7 @@ export function createOvnDriver(
     const counts = countsIn(north)
     if (!isCounted || counts === undefined) return { settled: new Set(), refused }
 
-    // The ports of a refused network never get their bindings, and the others must not wait for them.
+    // The ports of a refused network never get bindings, and the others must not wait for them.
     if (below.unbound.every((owner) => refused.has(owner))) progress.wrote(counts.written, all)
     return { settled: progress.reached(counts.carriedOut), refused }
   }

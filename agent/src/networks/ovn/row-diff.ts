@@ -72,7 +72,7 @@ export interface Scope {
   deletes(row: Pick<KnownRow, 'table' | 'network'>): boolean
 }
 
-/** What has to change within `scope` so that the rows `wanted` are there. Empty if nothing has to. */
+/** What has to change within `scope` so that the rows `wanted` are there; may be empty. */
 export function rowChanges(
   tables: OvsTables,
   wanted: readonly Row[],
@@ -112,7 +112,7 @@ export function rowChanges(
 
   const leaving = new Map([...known].filter(([uid, row]) => !all.has(uid) && scope.deletes(row)))
 
-  // OVSDB refuses to delete a row that has a parent, and a row that moves must not keep its old one.
+  // OVSDB refuses to delete a row with a parent, and a row that moves must not keep its old one.
   const unlinks = unlinkOperations(tables, marks, (parent, column, child) => {
     if (parent === undefined) return leaving.has(child)
     if (rows.has(parent) || leaving.has(parent)) return false

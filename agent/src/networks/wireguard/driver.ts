@@ -120,7 +120,7 @@ export async function openWireguard(ledger: Ledger, host: WireguardNode): Promis
 
   await block(ledger.current())
 
-  // Before DRBD and OVN listen. A failure does not stop the agent: the driver repeats and reports it.
+  // Before DRBD and OVN listen. A failure does not stop the agent: the driver retries.
   const isKnown = wireguardItem(ledger.current()) !== undefined
   await (isKnown ? syncFilter(ledger.current()) : filter.removeSavedRules()).catch(() => undefined)
 

@@ -2,8 +2,8 @@
  * Drops DRBD and Geneve packets outside the tunnel, once every node encrypts.
  *
  * Any firewall can flush nftables, so no direction depends on it alone. Routing rules keep what the
- * node sends in the tunnel, which also leaves a forged DRBD connection without replies. Geneve needs
- * no reply, so a tc filter drops it on the replication link as well.
+ * node sends in the tunnel, which also leaves a forged DRBD connection without replies. Geneve
+ * needs no reply, so a tc filter drops it on the replication link as well.
  */
 import type { CommandRunner } from '@keelson/shared/exec'
 import { createTableKeeper } from '../nftables/index.ts'
@@ -28,7 +28,7 @@ export interface PlainTextFilter {
   removeSavedRules(): Promise<void>
 }
 
-/** Classic BPF instructions for an IPv4 frame. Each is an opcode, two jump offsets and an operand. */
+/** Classic BPF instructions for an IPv4 frame: an opcode, two jump offsets and an operand. */
 const GATE_INSTRUCTIONS = [
   `48 0 0 ${headerOffset(9)}`, // Load the protocol.
   '21 0 6 17', // Pass unless it is UDP.

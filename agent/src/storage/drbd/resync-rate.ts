@@ -15,8 +15,8 @@ const REQUEST_ROUNDS_PER_SECOND = 10
 const IN_FLIGHT_SECONDS = 0.004
 
 /**
- * The DRBD options that let a resync use the link's full bandwidth. Returns no options for a slow or
- * unknown link, which keeps DRBD's defaults.
+ * The DRBD options that let a resync use the link's full bandwidth. Returns no options for a slow
+ * or unknown link, which keeps DRBD's defaults.
  */
 export function resyncOptions(linkSpeedMbps = 0): Pick<OptionTable, 'disk' | 'net'> {
   const linkKibPerSecond = (linkSpeedMbps * 1e6) / 8 / 1024

@@ -15,7 +15,7 @@ export const PAUSE_IMAGE = 'registry.k8s.io/pause:3.10.1'
 
 const KUBERNETES = `https://dl.k8s.io/release/${KUBERNETES_VERSION}/bin/linux/amd64`
 
-/** The checksums are from Kubespray's `checksums.yml` at commit 46dbdd39, and Helm's release notes. */
+/** Checksums from Kubespray's `checksums.yml` at commit 46dbdd39, and Helm's release notes. */
 export const PINS: readonly Pin[] = [
   {
     url: `${KUBERNETES}/kubeadm`,

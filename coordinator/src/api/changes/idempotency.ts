@@ -145,7 +145,7 @@ function resourcesIn(method: Method, request: Message): readonly AnyResource[] {
   })
 }
 
-/** Those that still exist, with their response fields. The Get methods apply the caller's rights. */
+/** Those that still exist, with their response fields. Get methods apply the caller's rights. */
 async function readResources(
   state: StateView,
   { resources }: AppliedRequest,

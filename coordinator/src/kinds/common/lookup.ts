@@ -193,3 +193,8 @@ export function checkVersion(
 export function isShutDown(state: StateView): boolean {
   return state.cluster.get('info')?.shutDownAt !== undefined
 }
+
+/** The value of a setting in the cluster record; undefined if it has its default. */
+export function storedSetting<T>(state: StateView, name: string): T | undefined {
+  return state.cluster.get('info')?.settings?.[name] as T | undefined
+}

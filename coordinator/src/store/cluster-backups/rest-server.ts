@@ -23,7 +23,7 @@ interface Reply {
 
 const ROUTE = /^\/([\w-]+)\/(?:(config)|(data|index|keys|locks|snapshots)\/([\da-f]{64})?)?(?:\?|$)/
 
-/** Listens on loopback. `onFailure` gets the errors of `call`, which restic would retry for long. */
+/** Listens on loopback. `onFailure` gets the errors of `call`, which restic would only retry. */
 export async function startRestServer(
   call: FileCall,
   onFailure: (error: unknown) => void,

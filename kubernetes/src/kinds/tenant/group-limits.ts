@@ -2,7 +2,9 @@
 import type { KubeObject } from '../../api-server/index.ts'
 import { appKind, SDN_GROUP, watchGroupOwner } from '../apps-group/index.ts'
 import type { ControllerContext } from '../context.ts'
-import type { Direction } from './network.ts'
+
+/** What a rule is about: who reaches a pod, or whom it reaches. */
+export type Direction = 'egress' | 'ingress'
 
 /** The kind of security groups. */
 export const SECURITY_GROUPS = appKind('SecurityGroup', 'securitygroups', SDN_GROUP)

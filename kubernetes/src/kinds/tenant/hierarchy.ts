@@ -11,6 +11,7 @@ import {
   tenantObjectKey,
 } from '../../cluster/index.ts'
 import type { AppObject } from '../apps-group/index.ts'
+import type { Direction } from './group-limits.ts'
 import type { EnforcedTenantSpec } from './spec.ts'
 import type { Surroundings } from './surroundings.ts'
 
@@ -43,7 +44,7 @@ export interface ResolvedTenant {
   readonly suspendedFrom?: string | undefined
   readonly surroundings?: Surroundings
   /** The directions that any of its security groups restricts. */
-  readonly groupLimits?: readonly ('egress' | 'ingress')[]
+  readonly groupLimits?: readonly Direction[]
 }
 
 /** Tenants by "namespace/name". */

@@ -19,7 +19,6 @@ export { SECURITY_GROUPS } from './group-limits.ts'
 export { confinedRules, EVERYWHERE } from './lan-rules.ts'
 export {
   ALL_PODS,
-  type Direction,
   GROUPS_CHECKED,
   limitLabel,
   NETWORK_POLICIES,
@@ -45,3 +44,4 @@ export const TENANT_MODULE: GroupKindModule = {
     ]
   },
 }
+export type { Direction } from './group-limits.ts'

@@ -9,8 +9,9 @@ import type { Controller } from '../../controllers/index.ts'
 import type { ControllerContext } from '../context.ts'
 import { isManagedByKeelson, MANAGED_BY_LABEL } from '../published/index.ts'
 import { readSettings } from '../settings/index.ts'
+import type { Direction } from './group-limits.ts'
 import { watchGroupLimits } from './group-limits.ts'
-import { type Direction, NETWORK_POLICIES, unrestrictedPods } from './network.ts'
+import { NETWORK_POLICIES, unrestrictedPods } from './network.ts'
 
 const VM_ACCESS = 'keelson.io/vm-access'
 const POLL_MS = 5_000

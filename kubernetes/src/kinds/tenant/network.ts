@@ -7,6 +7,7 @@
 import type { ObjectKind } from '../../api-server/index.ts'
 import { ROOT_NAMESPACE } from '../../cluster/index.ts'
 import type { InstallManifest } from '../installed/index.ts'
+import type { Direction } from './group-limits.ts'
 import type { ResolvedTenant } from './hierarchy.ts'
 import { ciliumDenials, confinedRules, EVERYWHERE } from './lan-rules.ts'
 import { tenantLabel } from './namespace.ts'
@@ -40,9 +41,6 @@ const OPEN = [
   'cozy-kubevirt-cdi',
   'cozy-linstor',
 ]
-
-/** What a rule is about: who reaches a pod, or whom it reaches. */
-export type Direction = 'egress' | 'ingress'
 
 /** On pods for which only rules of security groups open a direction. */
 export function limitLabel(direction: Direction): string {

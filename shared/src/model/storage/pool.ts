@@ -1,5 +1,10 @@
 /** Conditions and predicates of storage pools: health, space, kind and encryption. */
-import type { PoolEncryption, StoragePool, StoragePoolKind } from '../../gen/model/index.ts'
+import type {
+  Condition,
+  PoolEncryption,
+  StoragePool,
+  StoragePoolKind,
+} from '../../gen/model/index.ts'
 import { SOUND_CONDITION } from '../hardware/index.ts'
 
 /** Reason of `SOUND_CONDITION`: a disk is about to fail, or has. */
@@ -88,4 +93,12 @@ export function isNearReserve(
   growthBytes: number,
 ): boolean {
   return freeBytes - Math.min(growthBytes, POOL_REACTION_BYTES) < poolReserveBytes(totalBytes)
+}
+
+/**
+ * The condition ("Sound") that says whether the pool's disks are healthy. It is absent until one of
+ * them first has a problem.
+ */
+export function poolDiskHealth({ status }: StoragePool): Condition | undefined {
+  return status.conditions.find(({ type }) => type === SOUND_CONDITION)
 }

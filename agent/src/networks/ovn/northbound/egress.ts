@@ -88,7 +88,7 @@ function lanAcls(
     `ip4.dst == ${METADATA_ADDRESS} && eth.dst == ${metadataMacAddress(network.spec.key)}`,
   ]
 
-  // On an overlay only what goes to the router can leave. Guests may use any range among themselves.
+  // On an overlay only what goes to the router can leave. Inside, guests may use any range.
   const door = router?.interfaces.find((one) => one.network.uid === network.uid)
   const leaving = door
     ? `eth.dst == ${door.spec.macAddress} && ${isIn('dst', blocked)}`

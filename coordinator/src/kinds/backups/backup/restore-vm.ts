@@ -13,11 +13,11 @@ import {
   type VirtualMachineSpec,
 } from '@keelson/shared/model'
 import { maxPriorityOf, type StateView } from '../../../state/index.ts'
+import { closedBy, closedForCopy } from '../../common/closed-vms.ts'
 import { derivedUid, includeDecision } from '../../common/compose.ts'
 import { idFor } from '../../common/ids.ts'
 import { copiedLabels, copiedVmLabels, copiedVmRecord, copiedVmSpec } from '../../copies/index.ts'
 import { assignableRanges } from '../../networks/network/subnets.ts'
-import { closedBy, closedForCopy } from '../../networks/security-group/firewall.ts'
 import { volumeOf } from '../../storage/volume/writers.ts'
 import { admitVmSpec } from '../../vms/vm/admit.ts'
 import { decideCreateVirtualMachine } from '../../vms/vm/create.ts'

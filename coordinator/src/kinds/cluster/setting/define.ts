@@ -1,5 +1,6 @@
 /** Defines a cluster setting, and stores its value unless the setting has its own storage. */
 import type { Draft, StateView } from '../../../state/index.ts'
+import { storedSetting } from '../../common/lookup.ts'
 import type { SettingValue, ValueType } from './value-types.ts'
 
 interface Declaration<T extends SettingValue> {
@@ -33,7 +34,7 @@ export function defineSetting<T extends SettingValue>(
 ): SettingDefinition<T> {
   const { default: defaultValue, name, type } = declaration
   return {
-    read: (state) => (state.cluster.get('info')?.settings?.[name] as T | undefined) ?? defaultValue,
+    read: (state) => storedSetting<T>(state, name) ?? defaultValue,
     write(draft, value) {
       const { settings: stored, ...info } = draft.get('cluster', 'info')!
       const settings = { ...stored, [name]: value }

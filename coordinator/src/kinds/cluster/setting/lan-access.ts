@@ -1,17 +1,8 @@
 /** Stores the setting `network.tenant-lan-access`, which clusters of earlier releases lack. */
 import { parseDestinations } from '@keelson/shared/ip'
+import { readLanAccess } from '../../networks/network/tenant-egress.ts'
 import type { SettingStorage } from './define.ts'
 import { orWord, type ValueType } from './value-types.ts'
-
-declare module '../../../state/records.ts' {
-  interface ClusterInfo {
-    /** Empty for nothing. Absent in a cluster from before 0.6.0, whose tenants reach everything. */
-    readonly tenantLanAccess?: string
-  }
-}
-
-/** The value that turns the isolation off. */
-export const ALL_OF_LAN = 'all'
 
 /** A list such as "10.0.0.20:9000,10.5.0.0/24", or "none". */
 export const DESTINATIONS: ValueType<string> = orWord(
@@ -26,7 +17,7 @@ export const DESTINATIONS: ValueType<string> = orWord(
 
 /** Reads and writes the setting. */
 export const lanAccessStorage: SettingStorage<string> = {
-  read: (state) => state.cluster.get('info')?.tenantLanAccess ?? ALL_OF_LAN,
+  read: readLanAccess,
   write(draft, tenantLanAccess) {
     draft.put('cluster', 'info', { ...draft.get('cluster', 'info')!, tenantLanAccess })
 

@@ -5,17 +5,19 @@
 
 import { parseMemory } from '@keelson/shared/model'
 import { DEFAULT_FAILOVER_AFTER_MS } from '@keelson/shared/node-items'
+import { ALL_OF_LAN, LOAD_BALANCER_RANGE_SETTING } from '../../networks/network/tenant-egress.ts'
 import {
   isTransitEncryptionOn,
   isTransitEncryptionUnset,
   setTransitEncryption,
 } from '../../networks/transit-encryption/rollout.ts'
 import { replicationField } from '../../storage/replication/settings.ts'
+import { DEFAULT_CLASS_SETTING } from '../../storage/volume/default-storage.ts'
 import { defaultCpuModel, HOST_MODEL, setDefaultCpuModel } from '../../vms/vm/cpu-model.ts'
 import { setVmEngine } from '../../vms/vm/engine-setting.ts'
 import { failoverAfterMs, setFailoverAfter } from '../../vms/vm/failover-delay.ts'
 import { defineSetting } from './define.ts'
-import { ALL_OF_LAN, DESTINATIONS, lanAccessStorage } from './lan-access.ts'
+import { DESTINATIONS, lanAccessStorage } from './lan-access.ts'
 import {
   BASE_URL,
   DAILY_WINDOW,
@@ -38,7 +40,7 @@ export const SETTINGS = {
     default: '',
   }),
   loadBalancerRange: defineSetting({
-    name: 'network.load-balancer-range',
+    name: LOAD_BALANCER_RANGE_SETTING,
     description: 'Addresses of Kubernetes load balancers, which tenants may reach',
     type: DESTINATIONS,
     default: '',
@@ -204,7 +206,7 @@ export const SETTINGS = {
     default: '',
   }),
   vmStorageClass: defineSetting({
-    name: 'vm.storage-class',
+    name: DEFAULT_CLASS_SETTING,
     description: 'Storage class of new volumes and VM disks that name none',
     type: orWord(RESOURCE_NAME, 'none', ''),
     default: '',

@@ -19,10 +19,22 @@ import {
 } from '@keelson/shared/model'
 import { SPEAKER_LINK_PREFIX } from '@keelson/shared/node-items'
 import { createSelection, createTally, type StateView } from '../../../state/index.ts'
-import { ALL_OF_LAN } from '../../cluster/setting/lan-access.ts'
-import { SETTINGS } from '../../cluster/setting/settings.ts'
+import { storedSetting } from '../../common/lookup.ts'
 import type { NetworkRecord } from './records.ts'
 import { assignableRanges } from './subnets.ts'
+
+declare module '../../../state/records.ts' {
+  interface ClusterInfo {
+    /** Empty for nothing. Absent in a cluster from before 0.6.0, whose tenants reach everything. */
+    readonly tenantLanAccess?: string
+  }
+}
+
+/** The value that turns the isolation off. */
+export const ALL_OF_LAN = 'all'
+
+/** The setting with the addresses of Kubernetes load balancers. */
+export const LOAD_BALANCER_RANGE_SETTING = 'network.load-balancer-range'
 
 /** Private, shared, link-local and benchmarking ranges. The NAT link is in the last of them. */
 const PRIVATE = [
@@ -52,6 +64,11 @@ export function isConfined(tenant: string): boolean {
   return tenant !== '' && tenant !== ROOT_TENANT
 }
 
+/** The value of the setting `network.tenant-lan-access`. */
+export function readLanAccess(state: StateView): string {
+  return state.cluster.get('info')?.tenantLanAccess ?? ALL_OF_LAN
+}
+
 /** Every network asks once for each of its nodes. */
 const known = new WeakMap<StateView, { revision: number; egress: TenantEgress | undefined }>()
 
@@ -63,7 +80,7 @@ export function tenantEgress(state: StateView): TenantEgress | undefined {
 }
 
 function derive(state: StateView): TenantEgress | undefined {
-  const access = SETTINGS.tenantLanAccess.read(state)
+  const access = readLanAccess(state)
   if (access === ALL_OF_LAN) return undefined
 
   const privateRanges = PRIVATE.map((cidr) => parseCidrRange(cidr)!)
@@ -78,7 +95,7 @@ function derive(state: StateView): TenantEgress | undefined {
 
   const allowed: readonly Destination[] = [
     ...parseDestinations(access)!,
-    ...parseDestinations(SETTINGS.loadBalancerRange.read(state))!,
+    ...parseDestinations(storedSetting<string>(state, LOAD_BALANCER_RANGE_SETTING) ?? '')!,
     ...[...new Set(dnsServers)]
       .flatMap((server) => parseDestinations(server) ?? [])
       .map(({ cidr }) => ({ cidr, port: DNS_PORT })),

@@ -2,7 +2,7 @@
 import type { SecurityGroupSpec } from '@keelson/shared/model'
 import type { OwnedCreateFields, ReplaceSpecFields } from '../../common/command.ts'
 import { defineKind } from '../../kind.ts'
-import { decideRecordClosedVms } from './firewall.ts'
+import { decideRecordClosedVms } from '../firewall/index.ts'
 import { decideCreateGroup, decideDeleteGroup, decideUpdateGroup } from './group.ts'
 import { securityGroups } from './resource.ts'
 import { tenancy } from './tenancy.ts'

@@ -3,16 +3,14 @@ import { KeelsonError } from '@keelson/shared/errors'
 import { formatSize, isDiskful, type Replica, type Volume } from '@keelson/shared/model'
 import { SPARSE_COPY_CAPABILITY } from '@keelson/shared/node-items'
 import {
-  copyReserveBytes,
   type EffectivePolicy,
-  effectivePolicy,
   spareCopyBytes,
   whyCopyDoesNotFit,
 } from '../../../placement/index.ts'
-import { dataBytesOf, type PoolCandidate, poolId, type StateView } from '../../../state/index.ts'
+import { dataBytesOf, type PoolCandidate, type StateView } from '../../../state/index.ts'
 import { refuseVolume } from '../../common/refuse.ts'
 import { readsAsZeros } from '../../common/zeroing.ts'
-import { dataReplicas } from '../replica/preconditions.ts'
+import { nameOf, policyOf, poolsOf, thinPoolsOf, whyReserveIsUsed } from '../replica/pool-space.ts'
 import { isReplicated } from '../volume/attach.ts'
 import type { Copier } from './checks.ts'
 
@@ -100,24 +98,6 @@ export function whyPoolTooFull(
 }
 
 /**
- * Describes a thin pool of the volume that has less free space than a copy must leave for the
- * pool's other volumes. Undefined if there is no such pool.
- */
-export function whyReserveIsUsed(state: StateView, target: Volume): string | undefined {
-  const policy = policyOf(state, target)
-  const full = thinPoolsOf(state, target).find(
-    (candidate) =>
-      candidate.pool.status.phase === 'Ready' &&
-      candidate.freeBytes < copyReserveBytes(candidate, policy),
-  )
-
-  return (
-    full &&
-    `pool ${nameOf(full)} has only ${formatSize(full.freeBytes)} of free space left, which its other volumes need`
-  )
-}
-
-/**
  * Whether QEMU's ordinary mirror keeps a live copy thin, by punching holes where the source has
  * zeros. That pauses the guest for less time than the agent's sparse mode.
  *
@@ -180,22 +160,4 @@ function copyLimitBytes(
   if (uncompressed.length === 0) return undefined
 
   return Math.min(...uncompressed.map((pool) => spareCopyBytes(pool, policy)))
-}
-
-function poolsOf(state: StateView, volume: Volume): readonly PoolCandidate[] {
-  return dataReplicas(volume).flatMap(
-    ({ node, pool }) => state.nodeIndex.candidate(poolId(node, pool)) ?? [],
-  )
-}
-
-function thinPoolsOf(state: StateView, volume: Volume): readonly PoolCandidate[] {
-  return poolsOf(state, volume).filter(({ thin }) => thin)
-}
-
-function policyOf(state: StateView, { meta, spec }: Volume): EffectivePolicy {
-  return effectivePolicy(state, { storageClass: spec.storageClass, tenant: meta.tenant ?? '' })
-}
-
-function nameOf({ pool }: PoolCandidate): string {
-  return poolId(pool.spec.node, pool.meta.name)
 }

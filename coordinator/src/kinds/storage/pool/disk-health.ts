@@ -8,6 +8,7 @@ import {
   DISK_MISSING,
   describeHealth,
   isFailing,
+  poolDiskHealth,
   SOUND_CONDITION,
   type StoragePool,
   setCondition,
@@ -45,14 +46,6 @@ export function isPoolHealthStale(state: StateView, id: string): boolean {
   const pool = state.pools.get(id)
   const anyTime = 0
   return pool !== undefined && withDiskHealth(state, pool, anyTime) !== pool
-}
-
-/**
- * The condition ("Sound") that says whether the pool's disks are healthy. It is absent until one of
- * them first has a problem.
- */
-export function poolDiskHealth({ status }: StoragePool): Condition | undefined {
-  return status.conditions.find(({ type }) => type === SOUND_CONDITION)
 }
 
 /**

@@ -1,9 +1,8 @@
 /** Selects the pools to drain automatically because a disk is failing. */
-import { DISK_FAILING, isLocked, type StoragePool } from '@keelson/shared/model'
+import { DISK_FAILING, isLocked, poolDiskHealth, type StoragePool } from '@keelson/shared/model'
 import type { StateView } from '../../../state/index.ts'
 import { workloadsOn } from '../../cluster/rebalance/drain-target.ts'
 import { replicationSettings } from '../replication/settings.ts'
-import { poolDiskHealth } from './disk-health.ts'
 
 /** Limits data movement if faulty firmware reports a whole series of healthy disks as failing. */
 const MAX_CONCURRENT_DRAINS = 2

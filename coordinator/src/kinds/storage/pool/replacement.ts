@@ -2,11 +2,10 @@
  * Keeps a disk replacement from dropping a pool's encryption. The pool is deleted and created
  * again, possibly by a hardware profile or an older client that knows nothing of encryption.
  */
-import type { StoragePool } from '@keelson/shared/model'
+import { poolDiskHealth, type StoragePool } from '@keelson/shared/model'
 import type { Draft } from '../../../state/index.ts'
 import type { CommandOf } from '../../common/command.ts'
 import { refusePrecondition } from '../../common/refuse.ts'
-import { poolDiskHealth } from './disk-health.ts'
 
 /**
  * Remembers the encryption settings of a pool that is deleted after a drain or a failure, as in a

@@ -19,7 +19,7 @@ import {
   type StateView,
 } from '../../../state/index.ts'
 import { imageCacheVolumeIn, pendingImageWrites } from '../image-copy/index.ts'
-import { whyReserveIsUsed } from '../migration/space.ts'
+import { whyReserveIsUsed } from '../replica/pool-space.ts'
 import { dataReplicas } from '../replica/preconditions.ts'
 import { withStatus } from '../replica/volume-record.ts'
 import { markDeleting } from '../volume/volume.ts'

@@ -7,6 +7,7 @@ import {
   isDiskful,
   isExpendable,
   isHidden,
+  poolDiskHealth,
   type ReplicaMove,
   type Snapshot,
   type SnapshotReplica,
@@ -20,7 +21,6 @@ import {
 import { findConflict } from '../../../operations/index.ts'
 import { type Draft, poolId, type StateView } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
-import { poolDiskHealth } from '../pool/disk-health.ts'
 import type { PoolLocation } from './allocation.ts'
 
 /** Snapshots that one transaction updates; a volume may have hundreds. */

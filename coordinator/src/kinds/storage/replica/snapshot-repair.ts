@@ -70,7 +70,7 @@ export function repairSnapshots(draft: Draft, volume: Volume): void {
   putMove(draft, volume, withTransfer(state, volume, move, snapshots, target, source))
 }
 
-/** The replicas that should have every snapshot. A volume that is not Ready has more urgent needs. */
+/** The replicas that should have every snapshot. None while the volume has more urgent needs. */
 function receivers(volume: Volume): readonly Replica[] {
   if (volume.status.phase !== 'Ready' || volume.status.move) return []
   return dataReplicas(volume).filter(({ leavesSnapshots }) => !leavesSnapshots)

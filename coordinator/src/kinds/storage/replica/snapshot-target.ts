@@ -21,8 +21,8 @@ export interface SnapshotDelivery {
 
 /**
  * Chooses the replica that takes over the `snapshots` of `fromNode`: the one that lacks the most,
- * preferably on an uncordoned node, and on `toNode` unless that is empty. Undefined if nothing needs
- * to be sent. Raises FAILED_PRECONDITION if no replica can take even the last copies.
+ * preferably on an uncordoned node, and on `toNode` unless that is empty. Undefined if nothing
+ * needs to be sent. Raises FAILED_PRECONDITION if no replica can take even the last copies.
  */
 export function planSnapshotDelivery(
   state: StateView,

@@ -8,7 +8,10 @@ import {
   replicationProblem,
   type StateView,
 } from '../../../state/index.ts'
-import { SETTINGS } from '../../cluster/setting/settings.ts'
+import { storedSetting } from '../../common/lookup.ts'
+
+/** The setting that names the default class. */
+export const DEFAULT_CLASS_SETTING = 'vm.storage-class'
 
 /** Three replicas keep a quorum and two copies when a node fails. */
 const PREFERRED_REPLICAS = 3
@@ -85,7 +88,7 @@ function withStoredStorage(
 
 /** The cluster's default class; empty if there is none, or the tenant may not use it. */
 function clusterClassFor(state: StateView, tenant: string): string {
-  const name = SETTINGS.vmStorageClass.read(state)
+  const name = storedSetting<string>(state, DEFAULT_CLASS_SETTING) ?? ''
   const isAllowed = tenant === '' || (allowedClasses(state, tenant)?.has(name) ?? true)
   return isAllowed ? name : ''
 }

@@ -4,8 +4,8 @@ import { alignUp, type Image, VOLUME_ALIGNMENT_BYTES, type Volume } from '@keels
 import { type Draft, firstReplica } from '../../../state/index.ts'
 import { newMeta } from '../../common/lookup.ts'
 import { imageCacheVolumeIn } from '../image-copy/index.ts'
-import { whyReserveIsUsed } from '../migration/space.ts'
 import { newReplicas, type PoolLocation, requirePoolCapacity } from '../replica/allocation.ts'
+import { whyReserveIsUsed } from '../replica/pool-space.ts'
 import { putVolume, withStatus } from '../replica/volume-record.ts'
 import { snapshotSourceReplicas, takeSnapshots } from '../snapshot/snapshot.ts'
 

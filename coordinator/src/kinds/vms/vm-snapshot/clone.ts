@@ -14,6 +14,7 @@ import {
 } from '@keelson/shared/model'
 import { startOperation } from '../../../operations/index.ts'
 import { createDraft, type Draft, type StateView, type VmRecord } from '../../../state/index.ts'
+import { closedForCopy } from '../../common/closed-vms.ts'
 import type { CommandOf, Decision, Labels } from '../../common/command.ts'
 import { derivedUid, includeDecision } from '../../common/compose.ts'
 import { idFor } from '../../common/ids.ts'
@@ -31,7 +32,6 @@ import {
   copiedVmSpec,
   type LabelSource,
 } from '../../copies/index.ts'
-import { closedForCopy } from '../../networks/security-group/firewall.ts'
 import { refuseImageCacheName } from '../../storage/image-copy/index.ts'
 import { checkReplicas } from '../../storage/replica/admit.ts'
 import {

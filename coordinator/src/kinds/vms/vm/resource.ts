@@ -1,8 +1,8 @@
 /** Defines the API resource for VMs. */
 import { virtualMachineCodec } from '@keelson/shared/codec'
+import { closedReason } from '../../common/closed-vms.ts'
 import { findNode } from '../../common/lookup.ts'
 import { defineResource } from '../../kind.ts'
-import { closedReason } from '../../networks/security-group/firewall.ts'
 import { vmCheck } from './convergence.ts'
 
 /** VMs in the API. The locality and status of each disk are derived when a VM is read. */
