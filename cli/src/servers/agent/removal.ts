@@ -24,7 +24,7 @@ const REMOVE_SPEAKER_LINKS = `
     done
     nft delete table inet keelson-bgp`
 
-/** What the agent sets up for encryption in transit, which would block the next cluster's traffic. */
+/** What the agent sets up for encryption in transit, which would block the next cluster. */
 const REMOVE_TUNNEL = `
     [ -d ${AGENT_DATA}/wireguard ] || exit 0
     PATH="$PATH:/usr/sbin:/sbin"
