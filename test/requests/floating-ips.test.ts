@@ -106,7 +106,9 @@ it('a floating IP outlives its VM, ignores a new VM of the same name, and return
 
   await using recovered = await startBackupCluster(store, 2)
   await recovered.call('CreateNetwork', OUT)
+  await recovered.call('CreateTenant', { name: 'shop', spec: { quota: {} } })
   await recovered.wait(5)
+  await recovered.call('AssignBackup', { name: 'monday', tenant: 'shop' })
   await recovered.run('RestoreBackup', { backup: 'shop/monday' })
   expect(await recovered.call('GetFloatingIp', { name: 'shop/www' })).toMatchObject({
     floatingIp: { status: { address: ADDRESS, internalAddress: '10.1.0.2' } },

@@ -144,7 +144,9 @@ it.each([
 ])('recovers a VM at a site with the ranges %j', async (routedRanges, addresses) => {
   await using site = await startBackupCluster(cluster.store, 2, CAPABILITIES)
   await site.call('CreateNetwork', { name: 'out', spec: { ...SPEC, routedRanges } })
+  await site.call('CreateTenant', { name: 'shop', spec: { quota: {} } })
   await site.wait(5)
+  await site.call('AssignBackup', { name: 'monday', tenant: 'shop' })
   await site.run('RestoreBackup', { backup: 'shop/monday' })
 
   expect(site.state.virtualMachines.get('shop/vpn')!.status.interfaces[0]!.ipAddresses).toEqual(
