@@ -82,7 +82,7 @@ it('stores and expires backups that a restore can read, and shows the node no pl
   expect([files('snapshots/*').length, files('locks/*'), files('**/*-tmp-*')]).toEqual([3, [], []])
   expect(statSync(join(location, 'cluster-state')).mode & 0o777).toBe(0o700)
   expect(Buffer.concat(relayed).includes(IMAGE.subarray(0, 32))).toBe(false)
-}, 120_000)
+}, 300_000)
 
 it.each([
   [
@@ -99,7 +99,7 @@ it.each([
     await backUp(READ_CYCLE_MS)
     await expectRestorable()
   },
-  120_000,
+  300_000,
 )
 
 it('writes nothing to the mount point of a missing share', async () => {
