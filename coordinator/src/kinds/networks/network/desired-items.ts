@@ -23,6 +23,7 @@ interface PortItems {
   readonly addresses: string
   readonly networkSpec: NetworkRecord['spec']
   readonly tenantUids: string
+  readonly isLanClosed: boolean
   /** The bandwidth limit of each tenant with a port. */
   readonly limits: ReadonlyMap<string, number>
 }
@@ -56,10 +57,12 @@ function portItems(state: StateView, network: NetworkRecord): PortItems {
   const plugged = state.plugged.of(meta.name)
   const places = plugged.nodes.map((node) => tunnelAddressOf(state.nodes.get(node)))
   const addresses = places.join(' ')
+  const isLanClosed = tenantEgress(state) !== undefined
   const known = ofPorts.get(plugged)
   if (
     known?.addresses === addresses &&
     known.networkSpec === networkSpec &&
+    known.isLanClosed === isLanClosed &&
     hasSameTenants(state, known)
   ) {
     return known
@@ -89,7 +92,7 @@ function portItems(state: StateView, network: NetworkRecord): PortItems {
         addresses: ipAddresses,
         ...placeOf(node),
         next: targetNode === '' ? undefined : placeOf(targetNode),
-        isConfined: isConfined(port.tenant) || undefined,
+        isConfined: (isLanClosed && isConfined(port.tenant)) || undefined,
         limitKbps: Math.round(limit / 1_000) || undefined,
       }
 
@@ -97,7 +100,8 @@ function portItems(state: StateView, network: NetworkRecord): PortItems {
     })
 
   const tenantUids = uidsOf(state, tenants)
-  const next = { addresses, networkSpec, tenantUids, limits, items, checksum: checksumOf(items) }
+  const checksum = checksumOf(items)
+  const next = { addresses, networkSpec, tenantUids, isLanClosed, limits, items, checksum }
   ofPorts.set(plugged, next)
   return next
 }
