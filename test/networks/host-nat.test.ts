@@ -37,7 +37,7 @@ let neighbor: Namespace
 let outside: Namespace
 let rulesFile: string
 let agent: Runner | undefined
-let connectionLimit = 1_000
+let connectionLimit = 6_400
 
 async function onNode(script: string): Promise<string> {
   return (await node.runner.run({ file: 'sh', args: ['-ec', script], timeoutMs: 300_000 })).stdout
@@ -195,14 +195,14 @@ it.each([
 })
 
 it('limits the connections of one router, whatever its addresses are, and still serves its neighbor', async () => {
-  connectionLimit = 50
-  await expect.poll(() => onNode('nft list ruleset')).toContain('ct count over 50')
+  connectionLimit = 128
+  await expect.poll(() => onNode('nft list ruleset')).toContain('ct count over 2 ')
 
   const flood = (first: number) =>
     guest.run(
       'bash',
       '-c',
-      `for port in {${first}..${first + 199}}; do echo >/dev/udp/${OUTSIDE}/$port; sleep 0.002; done`,
+      `for port in {${first}..${first + 999}}; do echo >/dev/udp/${OUTSIDE}/$port; ((port % 10)) || sleep 0.01; done`,
     )
 
   const before = await datagramsAt(outside)
@@ -216,15 +216,15 @@ it('limits the connections of one router, whatever its addresses are, and still 
 
   await neighbor.run('busybox', 'ping', '-c1', '-W60', OUTSIDE)
   const entries = await readFile(`/proc/${node.pid}/net/nf_conntrack`, 'utf8')
-  expect(entries.match(/dport=1[01]\d{3} /g)).toHaveLength(50)
-  expect((await datagramsAt(outside)) - before).toBe(50)
+  expect(entries.match(/dport=1[01]\d{3} /g)).toHaveLength(128)
+  expect((await datagramsAt(outside)) - before).toBe(128)
 
-  connectionLimit = 1_000
+  connectionLimit = 6_400
   await guest.run('ip', 'route', 'change', 'default', 'via', '198.19.255.1')
   await untilForwarding()
 
   await onNode('nft delete table inet keelson-nat-limit')
-  await expect.poll(() => onNode('nft list ruleset')).toContain('ct count over 1000')
+  await expect.poll(() => onNode('nft list ruleset')).toContain('ct count over 100 ')
 })
 
 it('restores a deleted tc filter', async () => {

@@ -11,6 +11,7 @@ const { bridgePort, hostInterface, table } = HOST_NAT
 
 /** Apart from the rules file's table, so that nodes with an older file have the limit too. */
 export const LIMIT_TABLE = `${table}-limit`
+const LIMIT_PARTS = 64
 
 /** Exists only while a frame crosses the link, so it cannot collide with other users of marks. */
 const MARK = 0x6b_6e_61_74
@@ -56,16 +57,33 @@ table netdev ${table} {
 table inet ${LIMIT_TABLE}
 delete table inet ${LIMIT_TABLE}
 table inet ${LIMIT_TABLE} {
-  set routers {
-    type ether_addr
-    flags dynamic
-  }
-  chain forward {
-    type filter hook forward priority filter + 1
-    # A router has one MAC address, whichever source addresses it sends from.
-    iifname "${hostInterface}" ct state new add @routers { ether saddr ct count over ${connectionLimit} } counter drop
-  }
+${renderLimit(connectionLimit)}
 }
 include "${rulesFile}"
 `
+}
+
+/**
+ * The kernel walks all connections that a counter holds when one is added, which takes milliseconds
+ * from 10,000 on. A hash therefore spreads each router's connections over several counters.
+ */
+function renderLimit(connectionLimit: number): string {
+  const parts = Array.from({ length: LIMIT_PARTS }, (_, index) => index)
+  const share = Math.ceil(connectionLimit / LIMIT_PARTS)
+
+  // A router has one MAC address, whichever source addresses it sends from.
+  const counters = parts.map(
+    (part) => `  set routers_${part} { type ether_addr; flags dynamic; }
+  chain count_${part} {
+    add @routers_${part} { ether saddr ct count over ${share} } counter drop
+  }`,
+  )
+
+  const hash = `jhash ip saddr . ip daddr . th sport . th dport mod ${LIMIT_PARTS}`
+  const chains = parts.map((part) => `${part} : goto count_${part}`).join(', ')
+  return `${counters.join('\n')}
+  chain forward {
+    type filter hook forward priority filter + 1
+    iifname "${hostInterface}" ct state new ${hash} vmap { ${chains} }
+  }`
 }
