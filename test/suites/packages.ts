@@ -119,7 +119,11 @@ const INTEGRATION_TOOLS: readonly Tool[] = [
   ['modprobe', 'kmod', [TRANSIT_BENCH]],
   ['openssl', 'openssl', [TRANSIT_BENCH]],
   // Guests boot with it, and have no libraries.
-  ['busybox', 'busybox-static', [TALOS_GUEST, ...SWITCHES, ...PODS, DKMS, 'test/lab/uml']],
+  [
+    'busybox',
+    'busybox-static',
+    [TALOS_GUEST, ...SWITCHES, ...PODS, POD_ISOLATION, DKMS, 'test/lab/uml'],
+  ],
   ['nft', 'nftables', [...TUNNELS, POD_ISOLATION]],
   ['socat', 'socat', TUNNELS],
   ['wg', 'wireguard-tools', TUNNELS],
