@@ -81,11 +81,9 @@ it.each(CASES)(
   },
 )
 
-it('draining a node announces the deletion of a scheduled snapshot only if the node with the other copy is already being drained', async () => {
+it('draining both nodes of a scheduled snapshot announces no deletion, because it moves', async () => {
   const { run } = await withScheduledSnapshot({})
 
   expect(run('DrainNode', 'a', { node: 'a', concurrency: 0 }).deletions).toBeUndefined()
-  expect(run('DrainNode', 'b', { node: 'b', concurrency: 0 }).deletions?.snapshots).toEqual([
-    'hourly',
-  ])
+  expect(run('DrainNode', 'b', { node: 'b', concurrency: 0 }).deletions).toBeUndefined()
 })

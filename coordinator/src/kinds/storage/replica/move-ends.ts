@@ -1,12 +1,6 @@
 /** Finds the source and target of a move, and keeps one or both of them when it ends. */
 
-import {
-  isDiskful,
-  isSnapshotRepair,
-  type Replica,
-  type ReplicaMove,
-  type Volume,
-} from '@keelson/shared/model'
+import { isDiskful, type Replica, type ReplicaMove, type Volume } from '@keelson/shared/model'
 import { type Draft, parkedNode, type StateView } from '../../../state/index.ts'
 import { crowdsDomain } from './move-target.ts'
 import { mayNeedParkedSource } from './parked-source.ts'
@@ -29,10 +23,7 @@ export function findSourceAndTarget(volume: Volume): {
 }
 
 /** The result of a move that has succeeded. */
-export function successMessage(move: ReplicaMove): string {
-  const { fromNode, toNode } = move
-  if (isSnapshotRepair(move)) return 'copied the missing snapshots'
-
+export function successMessage({ fromNode, toNode }: ReplicaMove): string {
   return toNode === ''
     ? `moved the snapshots off ${fromNode}`
     : `moved from ${fromNode} to ${toNode}`

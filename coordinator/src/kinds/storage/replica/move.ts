@@ -6,7 +6,7 @@
  *
  * Snapshots and unreplicated volumes are copied by a transfer (`transfer.ts`). A move without
  * `toNode` takes only snapshots off a node. Healing is a move whose source is offline, and
- * `snapshot-repair.ts` starts one without any source.
+ * `snapshot-repair.ts` starts one without any source, which has nothing to drop.
  */
 
 import {
@@ -56,6 +56,7 @@ import {
   offlineMs,
   reserveCopies,
 } from './snapshot-copies.ts'
+import { finishRepair, restoreWaits } from './snapshot-repair.ts'
 import { isTransferred, transferFailure, transferProgress } from './transfer.ts'
 import { isLongOffline, isNodeLost, isUsedOn } from './unreachable-node.ts'
 import {
@@ -84,7 +85,10 @@ export const volumeMove: OperationType<Volume, 'Copying' | 'Dropping'> = {
   stages: {
     Copying: {
       Failed: failIfImpossible,
-      Succeeded: replaceOfflineSource,
+      Succeeded: (draft, volume) =>
+        isSnapshotRepair(volume.status.move)
+          ? finishRepair(draft, volume)
+          : replaceOfflineSource(draft, volume),
       Dropping: dropSource,
       Cancelled: cancelMove,
     },
@@ -113,9 +117,7 @@ export const volumeMove: OperationType<Volume, 'Copying' | 'Dropping'> = {
     return isSyncing ? Math.min(transferPercent, copiedPercent(target)) : transferPercent
   },
   whyNotCancellable: ({ meta, status: { move } }) =>
-    isSnapshotRepair(move)
-      ? `the snapshots of volume "${meta.name}" are already copied`
-      : `the replica of volume "${meta.name}" on ${move?.fromNode} is already being removed`,
+    `the replica of volume "${meta.name}" on ${move?.fromNode} is already being removed`,
 }
 
 /**
@@ -166,11 +168,14 @@ function waitingFor(state: StateView, volume: Volume): readonly Wait[] {
   // The data has been copied, and the source node is cleaning up.
   if (volumeMove.stageOf(volume) === 'Dropping') {
     if (source?.phase === 'Deleting') return [deletionWait(source), ...waits]
-    if (isSnapshotRepair(volume.status.move)) return [{ reason: 'a restore from its snapshots' }]
     return [...waits, { reason: `${fromNode} to delete its snapshots`, node: fromNode }]
   }
 
   const transferWaits = waitsForTransfer(state, volume)
+  if (isSnapshotRepair(volume.status.move)) {
+    return [...transferWaits, ...restoreWaits(state, volume)]
+  }
+
   if (!movesByReplication(volume)) return transferWaits
 
   const peerWaits = waits.filter(({ node }) => node !== fromNode)
@@ -377,7 +382,7 @@ function whySourceNowInUse(state: StateView, volume: Volume, source: Replica): s
  */
 function dropSource(draft: Draft, volume: Volume): StepResult<Volume> {
   const { state } = draft
-  if (!isTransferOver(draft, volume)) return undefined
+  if (isSnapshotRepair(volume.status.move) || !isTransferOver(draft, volume)) return undefined
 
   const mustKeepSource =
     movesByReplication(volume) &&

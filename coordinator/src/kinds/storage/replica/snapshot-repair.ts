@@ -13,7 +13,7 @@ import {
   type Volume,
   whyPoolClosed,
 } from '@keelson/shared/model'
-import { claimsOn, startOperation } from '../../../operations/index.ts'
+import { claimsOn, type StepResult, startOperation, type Wait } from '../../../operations/index.ts'
 import {
   createTally,
   type Draft,
@@ -21,11 +21,25 @@ import {
   type StateView,
   storedSchemaVersions,
 } from '../../../state/index.ts'
+import { withoutMove } from './move-ends.ts'
 import { putMove } from './move-start.ts'
 import { dataReplicas } from './preconditions.ts'
-import { copyOn, isInFailingPool, isMovable, movableSnapshots } from './snapshot-copies.ts'
+import {
+  areCopiesSettled,
+  copyOn,
+  isInFailingPool,
+  isMovable,
+  movableSnapshots,
+  restoreInProgress,
+} from './snapshot-copies.ts'
 import { type SnapshotDelivery, totalDataBytes, whyCannotReceive } from './snapshot-target.ts'
-import { transferProblem, transfersOn, whyUnreachable, withTransfer } from './transfer.ts'
+import {
+  isTransferred,
+  transferProblem,
+  transfersOn,
+  whyUnreachable,
+  withTransfer,
+} from './transfer.ts'
 import { volumeSubject } from './volume-record.ts'
 
 /** The pause after a move has failed or was cancelled, so that a copy is not tried endlessly. */
@@ -70,6 +84,24 @@ export function repairSnapshots(draft: Draft, volume: Volume): void {
   putMove(draft, volume, withTransfer(state, volume, move, snapshots, target, source))
 }
 
+/** Ends a repair once all its copies are permanent. */
+export function finishRepair(draft: Draft, volume: Volume): StepResult<Volume> {
+  const isDone =
+    isTransferred(draft.state, volume) && areCopiesSettled(draft, volume, volume.status.move!)
+
+  return isDone ? [withoutMove(draft, volume), 'copied the missing snapshots'] : undefined
+}
+
+/** A snapshot gains no copy while a volume is created from it, so a repair waits for that. */
+export function restoreWaits(state: StateView, volume: Volume): readonly Wait[] {
+  return movableSnapshots(state, volume)
+    .flatMap((snapshot) => restoreInProgress(state, snapshot) ?? [])
+    .map((name) => ({
+      reason: `the restore of volume "${name}"`,
+      remedy: `keelson volume show ${name}`,
+    }))
+}
+
 /** The replicas that should have every snapshot. None while the volume has more urgent needs. */
 function receivers(volume: Volume): readonly Replica[] {
   if (volume.status.phase !== 'Ready' || volume.status.move) return []
@@ -97,8 +129,10 @@ function planRepair(
   const isOpen = pool && !whyPoolClosed(pool.pool) && !isInFailingPool(state, target)
   if (!isOpen || !state.nodes.get(node)?.spec.schedulable || !isIdle(state, node)) return undefined
 
-  const missing = movableSnapshots(state, volume).filter(({ status }) =>
-    status.replicas.every((copy) => copy.node !== node),
+  const missing = movableSnapshots(state, volume).filter(
+    (snapshot) =>
+      snapshot.status.replicas.every((copy) => copy.node !== node) &&
+      !restoreInProgress(state, snapshot),
   )
 
   const source = missing
