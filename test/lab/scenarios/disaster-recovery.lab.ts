@@ -73,7 +73,7 @@ it("boots a tenant's VM on a new cluster, with its data, identity and networks",
   await using fresh = await startNamespaceNode()
   await runAll(fresh, [...SITE, `${connect} --key-file ${path('key')} --read-only`])
   await fresh.ask('tenant create shop')
-  await fresh.ask('backup assign --all --tenant shop')
+  await fresh.ask('backup update --all --owner shop')
   expect((await fresh.ask('backup list')).backups).toMatchObject([
     { meta: { name: 'second', tenant: 'shop' } },
   ])

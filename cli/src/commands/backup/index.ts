@@ -1,11 +1,11 @@
 /** `keelson backup`: create, verify and restore backups of volumes and VMs. */
 import { defineNoun } from '../../noun/index.ts'
 import { text } from '../../verb/index.ts'
-import { assign } from './assign.ts'
 import { create } from './create.ts'
 import { backupKind } from './kind.ts'
 import { restore } from './restore.ts'
 import { status } from './status.ts'
+import { update } from './update.ts'
 import { verify } from './verify.ts'
 import { waitForBackup } from './wait.ts'
 
@@ -26,5 +26,5 @@ export const backup = defineNoun(
     },
     wait: waitForBackup,
   },
-  [create, restore, verify, assign, status],
+  [create, restore, verify, update, status],
 )

@@ -17,7 +17,7 @@ export async function backupsOfMissing(
   const items = listed.filter(({ status }) => !status?.formerTenant)
   for (const former of new Set(listed.flatMap(({ status }) => status?.formerTenant ?? []))) {
     session.progress.warn(
-      `skipping the backups of the former tenant "${former}"; to give them an owner: keelson backup assign --all --tenant ${former}`,
+      `skipping the backups of the former tenant "${former}"; to give them an owner: keelson backup update --all --owner ${former}`,
     )
   }
 
@@ -26,7 +26,7 @@ export async function backupsOfMissing(
     throw new KeelsonError('NOT_FOUND', `there are no backups ${subject}`, {
       details: [
         'to import those of another cluster: keelson backup-target create --help',
-        'to give imported backups to a tenant: keelson backup assign --help',
+        'to give imported backups to a tenant: keelson backup update --help',
       ],
     })
   }

@@ -169,7 +169,7 @@ export const BACKUP_ACTIONS: readonly Action<Backup>[] = [
     method: 'AssignBackup',
     appliesTo: ({ status }) => status.formerTenant !== undefined,
     fieldsOf: () => [{ ...TENANT_FIELD, placeholder: 'The new owner', required: true }],
-    commandOf: ({ meta }, { tenant }) => cli('backup assign', [meta.name], { tenant }),
+    commandOf: ({ meta }, { tenant }) => cli('backup update', [meta.name], { owner: tenant }),
     async run({ meta: { name } }, { tenant = '' }, dryRun) {
       await callApi(assignBackup, { name, tenant, dryRun })
       return `belongs to tenant ${tenant}, who can restore and delete it`

@@ -42,7 +42,7 @@ export function checkImportedOwners(draft: Draft, limit: number): boolean {
       continue
     }
 
-    const message = `was ${backup.meta.name}, but another tenant of that name made it; see keelson backup assign --help`
+    const message = `was ${backup.meta.name}, but another tenant of that name made it; see keelson backup update --help`
     draft.event('Warning', 'BackupReassigned', `backup/${changeOwner(draft, backup, '')}`, message)
   }
 

@@ -1,4 +1,4 @@
-/** `keelson backup assign`: give a tenant the backups of another cluster's or a deleted tenant. */
+/** `keelson backup update`: give a tenant the backups of another cluster's or a deleted tenant. */
 import { AssignBackupResponse, type Backup, BackupServiceService } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
 import { plural } from '@keelson/shared/model'
@@ -17,9 +17,9 @@ import {
 /** Stands for the UID in the backups of early releases, which recorded none. */
 const NO_UID = 'none'
 
-/** `backup assign`. */
-export const assign = defineVerb({
-  name: 'assign',
+/** `backup update`. */
+export const update = defineVerb({
+  name: 'update',
   summary: "give a tenant the backups of another cluster's or a deleted tenant",
   description:
     'A scan gives a backup to a tenant only if that very tenant made it. All others belong to ' +
@@ -27,23 +27,26 @@ export const assign = defineVerb({
     'and delete them.',
   args: { name: optionalArgument('name of the backup', 'backup') },
   flags: {
-    tenant: text('name', 'the new owner', { complete: 'tenant' }),
+    owner: text('tenant', 'the new owner', { complete: 'tenant' }),
     all: toggle('assign all backups of one former tenant'),
-    from: text('name', 'with --all, the name of the former tenant (default: as --tenant)'),
-    fromUid: text('uid', 'with --all, its UID, if several tenants had that name'),
+    formerTenant: text('name', 'with --all, the tenant that made them (default: as --owner)'),
+    formerUid: text('uid', 'with --all, its UID, if several tenants had that name'),
     ...mutationFlags,
   },
-  examples: [
-    'backup assign --all --tenant shop --dry-run',
-    'backup assign old-monday --tenant shop',
-  ],
-  async run({ args: { name }, flags: { all, dryRun, from, fromUid, tenant }, session }) {
-    if (!tenant) throw usageError('name the new owner with --tenant')
+  examples: ['backup update --all --owner shop --dry-run', 'backup update old-monday --owner shop'],
+  async run({ args: { name }, flags, session }) {
+    const { all, dryRun, formerTenant, formerUid, owner: tenant } = flags
+    if (!tenant) throw usageError('name the new owner with --owner')
     if (all === (name !== undefined)) throw usageError('name a backup, or pass --all')
-    if (!all && (from || fromUid)) throw usageError('--from and --from-uid need --all')
+
+    if (!all && (formerTenant || formerUid)) {
+      throw usageError('--former-tenant and --former-uid need --all')
+    }
 
     const client = await session.client()
-    const names = name === undefined ? await backupsOf(session, from ?? tenant, fromUid) : [name]
+    const names =
+      name === undefined ? await backupsOf(session, formerTenant ?? tenant, formerUid) : [name]
+
     await runForEachResource(session, names, async (one) => {
       const request = { name: one, tenant, dryRun }
       const response = await client.call(BackupServiceService.assignBackup, request)
@@ -62,7 +65,7 @@ async function backupsOf(session: Session, tenant: string, uid?: string): Promis
     throw new KeelsonError('FAILED_PRECONDITION', `several tenants had the name "${tenant}"`, {
       details: Array.from(byUid, ([one, backups]) => {
         const example = `${backups[0]!.meta?.name} in ${backups[0]!.spec?.target}`
-        return `--from-uid ${one} selects ${plural(backups.length, 'backup')}, such as ${example}`
+        return `--former-uid ${one} selects ${plural(backups.length, 'backup')}, such as ${example}`
       }),
     })
   }
