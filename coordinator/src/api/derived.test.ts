@@ -61,6 +61,16 @@ it('API responses return all fields except computed ones exactly as stored, beca
   })
   await report()
   await ask('CreateSnapshot', { name: 'monday', volume: 'web-d' })
+
+  // As a scan imports it: the administrator owns it, and its source names the former tenant.
+  const value = {
+    meta: { name: 'found', uid: 'found', labels: {} },
+    spec: { target: 'nas', volume: 'shop/db', virtualMachine: '', full: true },
+    status: { phase: 'Ready', disks: [] },
+    source: { tenant: 'shop', tenantUid: 'former' },
+  }
+
+  state.apply([{ kind: 'dataBackup', id: 'found', value: value as never }], state.revision + 1)
   expect(RESOURCES.map(({ message }) => message)).toContain('VirtualMachine')
 
   const sight = { state: state as StateView, presence: () => undefined }
