@@ -38,9 +38,10 @@ it("saves a backup target's key in a private file, never overwrites that file, a
   expect((await stat(path('key'))).mode & 0o777).toBe(0o600)
 
   for (const [line, problem] of [
-    ['create nas', 'a recovery key is required'],
-    [`create nas --save-key ${path('key')}`, 'it exists'],
-    [`create nas --key-file ${path('aws')}`, 'is not a recovery key'],
+    ['create nas', '--location'],
+    ['create nas --location /cli/nas', 'a recovery key is required'],
+    [`create nas --save-key ${path('key')} --location /cli/nas`, 'it exists'],
+    [`create nas --key-file ${path('aws')} --location /cli/nas`, 'is not a recovery key'],
     [`create nas --save-key ${path('unused')} --location backups`, 'absolute path'],
     [`update s3 --save-key ${path('unused')}`, 'another recovery key'],
     [`create nas --key-file ${path('key')} --location /cli/unreachable --read-only`, 'cannot open'],
