@@ -13,7 +13,7 @@ let cluster: BackupCluster
 
 beforeEach(async () => {
   cluster = await startBackupCluster()
-  const disks = [{ name: 'root', newVolume: { spec: { sizeBytes: 2 ** 20 } } }]
+  const disks = [{ name: 'root', newVolume: { spec: { sizeBytes: 2 ** 20, replicas: 1 } } }]
 
   await cluster.call('CreateTenant', { name: 'shop', spec: { quota: { cpuMillis: 1_000 } } })
   await cluster.run('CreateVirtualMachine', { ...vm('web', { ...LARGE, disks }), tenant: 'shop' })

@@ -10,7 +10,7 @@ const PACKAGES: Readonly<Record<string, readonly string[]>> = {
   bird2: ['bird'],
   clevis: ['clevis'],
   'clevis-tpm2': ['clevis-encrypt-tpm2'],
-  coreutils: ['cp', 'dd', 'sync', 'timeout', 'true'],
+  coreutils: ['cp', 'dd', 'sync', 'tee', 'timeout', 'true'],
   'cryptsetup-bin': ['cryptsetup'],
   dmsetup: ['dmsetup'],
   'drbd-utils': ['drbdadm', 'drbdmeta', 'drbdsetup'],

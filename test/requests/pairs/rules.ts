@@ -23,6 +23,9 @@ export interface Occupant {
   readonly storageClass: string
 }
 
+/** Whose data each migration's copy holds. A copy that a cluster restore keeps has no owner. */
+const tenantsOfCopies = new Map<string, string | undefined>()
+
 /** Everything that takes a place, except cached images, which belong to their pool. */
 export function occupantsOf(state: StateView): readonly Occupant[] {
   const occupants: Occupant[] = []
@@ -38,7 +41,10 @@ export function occupantsOf(state: StateView): readonly Occupant[] {
     if (isImageCopy(volume.meta.name) || volume.meta.deletionRequestedAt !== undefined) continue
 
     const [{ meta }, { rules, storageClass }] = representedBy(state, volume)
-    const owner = { name: meta.name, tenant: meta.tenant, rules, storageClass }
+    if (meta.uid !== volume.meta.uid) tenantsOfCopies.set(volume.meta.uid, meta.tenant)
+
+    const tenant = meta.tenant ?? tenantsOfCopies.get(volume.meta.uid)
+    const owner = { name: meta.name, tenant, rules, storageClass }
     for (const { node, phase, pool } of volume.status.replicas.filter(isDiskful)) {
       if (phase !== 'Deleting') occupants.push({ ...owner, kind: 'volume', node, pool })
     }
