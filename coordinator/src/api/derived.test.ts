@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import { type AnyResource, KINDS } from '../kinds/index.ts'
-import type { StateView } from '../state/index.ts'
+import type { ClusterState, StateView } from '../state/index.ts'
 import { startCluster } from './tenancy/fixture.ts'
 
 const RESOURCES = KINDS.flatMap(({ resource }: { resource?: AnyResource }) =>
@@ -70,7 +70,8 @@ it('API responses return all fields except computed ones exactly as stored, beca
     source: { tenant: 'shop', tenantUid: 'former' },
   }
 
-  state.apply([{ kind: 'dataBackup', id: 'found', value: value as never }], state.revision + 1)
+  const writable = state as ClusterState
+  writable.apply([{ kind: 'dataBackup', id: 'found', value: value as never }], state.revision + 1)
   expect(RESOURCES.map(({ message }) => message)).toContain('VirtualMachine')
 
   const sight = { state: state as StateView, presence: () => undefined }

@@ -147,7 +147,8 @@ export const NEW_IN_SCHEMA_25: NewFeatures = {
 
 /** Features that need schema version 26. */
 export const NEW_IN_SCHEMA_26: NewFeatures = {
-  dataBackupJob: ({ task }) => (task.type === 'Relay' ? 'state backup to a directory' : undefined),
+  dataBackupJob: ({ spec }) =>
+    spec.task.type === 'Relay' ? 'state backup to a directory' : undefined,
   network: ({ speakerAddresses }) => speakerAddresses && 'address of a BGP speaker',
   volume: ({ status }) => (isSnapshotRepair(status.move) ? 'repair of snapshot copies' : undefined),
 }
