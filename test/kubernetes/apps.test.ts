@@ -258,6 +258,29 @@ itWithPostgres('switches to Cilium policies when Cilium is installed', async () 
   await shows(/^sg-e2e +True +1 +limits ingress and egress, /m, 'get', 'sg', ...IN)
   await shows(/^plain-cnp-e2e +False .* is not managed by Keelson/m, 'get', 'sg', ...IN)
   await kubectl('delete', 'sg', '--all', ...IN, '--timeout=5m')
+
+  const closed =
+    /limited-egress.*limited-ingress":"","securitygroup.sdn.cozystack.io\/closed-[^,]*$/
+
+  await shows(closed, 'get', 'pod', 'postgres-db-1', ...IN, ...LABELS)
+  await shows(/closed for ingress and egress/, 'get', 'postgres', 'db', ...IN, ...conditions)
+
+  const standIn = [
+    '--selector=keelson.io/security-group,keelson.io/security-group!=sg-e2e',
+    '-o',
+    'jsonpath={.items[*].spec}',
+  ]
+
+  const { ingress, egress: out } = JSON.parse(
+    await shows(/closed-/, 'get', 'cnp', ...IN, ...standIn),
+  )
+
+  expect(ingress).toEqual([{}])
+  expect(out).toMatchObject([{}, { toPorts: [{ ports: [{ port: '53' }] }] }])
+
+  await apply(groupOf('open', 'db'))
+  await shows(/^\S+\/open\n$/, 'get', 'sg', ...IN, '-o', 'name')
+  await kubectl('delete', 'sg', 'open', ...IN, '--timeout=5m')
   await shows(/^((?!securitygroup|limited).)+$/, 'get', 'pod', 'postgres-db-1', ...IN, ...LABELS)
   await shows(/^\S+plain-cnp-e2e\n$/, 'get', 'cnp', ...IN, '-o', 'name')
   await kubectl('delete', 'pod', '--all', ...IN, '--wait=false')

@@ -12,6 +12,7 @@ import {
   ask,
   CONTROL_NODE,
   listen,
+  NODE,
   POD_SUBNET,
   type Pod,
   type PodNetwork,
@@ -51,6 +52,8 @@ async function startLayer(): Promise<void> {
   layer = (await startLayerPod(kubernetes, cluster, ['keelson'])).get('keelson')!
 }
 
+const nodePortOf = ({ address }: Pod) => 30_000 + Number(address.split('.')[3])
+
 async function startAppPod(name: string, app: string): Promise<Pod> {
   const pod = await network.startPod('tenant-shop', name, {
     'apps.cozystack.io/application.kind': 'Redis',
@@ -58,15 +61,33 @@ async function startAppPod(name: string, app: string): Promise<Pod> {
   })
 
   listen(pod, 80)
+
+  // As kube-proxy does for a load balancer that keeps the client's address.
+  const forward = `ip daddr ${NODE} tcp dport ${nodePortOf(pod)} dnat to ${pod.address}:80`
+  await network.node.run('nft', `add rule ip services prerouting ${forward}`)
   return pod
 }
 
-function applyGroup(rules: object): Promise<void> {
+function applyGroup(rules: object, name = 'db'): Promise<void> {
   return kubernetes.apply({
     apiVersion: 'sdn.cozystack.io/v1alpha1',
     kind: 'SecurityGroup',
-    metadata: { name: 'db', namespace: 'tenant-shop' },
+    metadata: { name, namespace: 'tenant-shop' },
     spec: { attachments: [{ kind: 'Redis', name: 'db' }], ...rules },
+  })
+}
+
+const inShop = (...args: readonly string[]) => kubernetes.kubectl('-n', 'tenant-shop', ...args)
+const groupNames = () => inShop('get', 'sg', '-o', 'jsonpath={.items[*].metadata.name}')
+const warning = () =>
+  inShop('get', 'redis/db', '-o', 'jsonpath={.status.conditions[?(@.type=="Warning")].message}')
+
+/** No operator runs, so the app's only pods are those that the test starts. */
+function orderApp(): Promise<void> {
+  return kubernetes.apply({
+    apiVersion: 'apps.cozystack.io/v1alpha1',
+    kind: 'Redis',
+    metadata: { name: 'db', namespace: 'tenant-shop' },
   })
 }
 
@@ -194,3 +215,106 @@ it.each(['none', 'all'])(
     expect(await reaches(web!, member)).toBe(false)
   },
 )
+
+/** Whether a client on the internet reaches a pod, as through a load balancer. */
+const isPublic = async (pod: Pod) =>
+  (await ask(network.lan, `${NODE}:${nodePortOf(pod)}`, `bind=${OUTSIDE}`)) !== ''
+
+it('an app stays closed when its last group is deleted, also for pods that start later', async () => {
+  await allow('none')
+  await orderApp()
+  await applyGroup({
+    ingress: [{ fromCIDR: ['198.51.100.0/24'] }],
+    egress: [{ toCIDR: [OUTSIDE] }],
+  })
+  await expect.poll(() => isPublic(db!)).toBe(false)
+  await expect.poll(() => reachedBy(db!)).toEqual([WEB, DNS])
+  await expect.poll(() => isPublic(web!)).toBe(true)
+
+  // Every version of the pod: packets could miss a short gap.
+  const { ask: api } = kubernetes
+  const pod = '/api/v1/namespaces/tenant-shop/pods'
+  const since = (await api('GET', pod)).body.metadata.resourceVersion
+  await inShop('delete', 'sg/db', '--timeout=4m')
+  await expect.poll(warning).toMatch(/closed for ingress and egress .* attach it to a new Sec/)
+
+  // Deleting the stand-in opens nothing either.
+  await inShop('delete', 'sg', '--all', '--timeout=4m')
+  expect(await groupNames()).toMatch(/^closed-redis-db-\w+$/)
+
+  const query = `watch=true&timeoutSeconds=2&fieldSelector=metadata.name=db&resourceVersion=${since}`
+  const versions = (await kubernetes.kubectl('get', '--raw', `${pod}?${query}`)).trim().split('\n')
+  for (const version of versions) {
+    expect(JSON.parse(version).object.metadata.labels).toMatchObject({
+      'keelson.io/limited-egress': '',
+      'keelson.io/limited-ingress': '',
+    })
+  }
+
+  await expect.poll(() => reachedBy(db!)).toEqual([DNS])
+  expect([await isPublic(db!), await reaches(web!, db!)]).toEqual([false, false])
+
+  await layer.stop()
+  const replica = await startAppPod('db-later', 'db')
+  await expect.poll(() => reaches(platform!, replica)).toBe(true)
+  await expect.poll(() => isPublic(replica)).toBe(false)
+
+  await startLayer()
+  await expect.poll(() => reaches(replica, db!)).toBe(true)
+  await expect.poll(() => reaches(db!, replica)).toBe(true)
+  expect(await reachedBy(replica)).toEqual([DNS])
+  expect([await isPublic(replica), await reaches(web!, replica)]).toEqual([false, false])
+  expect(await reaches(platform!, replica)).toBe(true)
+})
+
+it('a closed app opens when it joins a group without rules', async () => {
+  await applyGroup({}, 'open')
+  await expect.poll(() => isPublic(db!)).toBe(true)
+  await expect.poll(() => reachedBy(db!)).toEqual(BY_DEFAULT)
+  await expect.poll(groupNames).toBe('open')
+  await expect.poll(warning).not.toContain('closed')
+})
+
+it('an app that a group stops naming stays closed in that direction, whatever other groups it is in', async () => {
+  const ingress = [{ fromCIDR: ['198.51.100.0/24'] }]
+  await applyGroup({ ingress })
+  await expect.poll(() => isPublic(db!)).toBe(false)
+
+  await applyGroup({ ingress, attachments: [] })
+  await expect.poll(warning).toContain('closed for ingress since')
+  await expect
+    .poll(() => inShop('get', 'pods', '--selector=securitygroup.sdn.cozystack.io/db', '-o', 'name'))
+    .toBe('')
+  expect(await inShop('get', 'pod/db', '--show-labels')).toContain('keelson.io/limited-ingress')
+  expect(await reachedBy(db!)).toEqual(BY_DEFAULT)
+  expect(await isPublic(db!)).toBe(false)
+})
+
+it('a new app with the name of a closed one starts open', async () => {
+  await layer.stop()
+  await inShop('patch', 'redis/db', '--type=merge', '--patch={"metadata":{"finalizers":null}}')
+  await inShop('delete', 'redis/db')
+  await orderApp()
+  await startLayer()
+
+  await expect.poll(groupNames).toBe('db open')
+  await expect.poll(() => isPublic(db!)).toBe(true)
+  expect(await warning()).not.toContain('closed')
+})
+
+it('a tenant with a closed app can be deleted', async () => {
+  await applyGroup({ ingress: [{}] })
+  await expect.poll(() => isPublic(db!)).toBe(false)
+  await inShop('delete', 'sg/db', '--timeout=4m')
+  expect(await groupNames()).toContain('closed-redis-db')
+
+  // No kubelet confirms that pods have ended.
+  await inShop('delete', 'pods', '--all', '--force')
+  const inRoot = (...args: string[]) => kubernetes.kubectl('-n', 'tenant-root', ...args)
+  await inRoot('label', 'tenant/shop', 'keelson.io/read-only-')
+  await expect
+    .poll(() => inRoot('get', 'tenant/shop', '-o', 'json'))
+    .toContain('"keelson.io/tenant"')
+  await inRoot('delete', 'tenant/shop', '--timeout=4m')
+  expect(await kubernetes.kubectl('get', 'namespaces')).not.toContain('tenant-shop')
+})

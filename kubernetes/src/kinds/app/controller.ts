@@ -17,6 +17,7 @@ import {
   type ConditionInput,
   updateObjectStatus,
   warningConditions,
+  watchClosedApps,
 } from '../apps-group/index.ts'
 import type { ControllerContext } from '../context.ts'
 import { findNotReadyCause, withOperatorWarnings } from './causes.ts'
@@ -67,6 +68,7 @@ export function createAppController(app: App, world: ControllerContext): Control
   const orders = objects<Order>(kind)
   const live = getLiveObjects(world)
   const addresses = watchPendingAddresses(world, app.kind, () => orders.all())
+  const closed = watchClosedApps(world, app.kind)
 
   /** UIDs by key. The orphan finalizer can come and go between two passes. */
   const orphaning = new Map<string, string | undefined>()
@@ -148,7 +150,12 @@ export function createAppController(app: App, world: ControllerContext): Control
       ready,
       ...notesOn(app, order),
       ...spareFacts(spare),
-      ...warningConditions([...rendered.warnings, ...warnings, ...unaddressed]),
+      ...warningConditions([
+        ...rendered.warnings,
+        ...warnings,
+        ...unaddressed,
+        ...closed.warningsOf(order),
+      ]),
     ]
 
     await updateObjectStatus(world, kind, order, facts, {
@@ -199,6 +206,7 @@ export function createAppController(app: App, world: ControllerContext): Control
         look(key)
       })
       addresses.onChange(look)
+      closed.onChange(look)
       live.onChange((owner) => {
         const [ownerKind, key = ''] = owner.split(' ')
         if (ownerKind === app.kind) look(key)

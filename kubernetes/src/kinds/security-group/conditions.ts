@@ -1,5 +1,5 @@
 /** Builds the status conditions that say whether a SecurityGroup is in effect, or why not. */
-import type { ConditionInput } from '../apps-group/index.ts'
+import { appClosedBy, type ConditionInput } from '../apps-group/index.ts'
 import type { AppReference, SecurityGroup } from './definition.ts'
 import { restrictedDirections } from './rules.ts'
 
@@ -12,7 +12,9 @@ export function appliedCondition(group: SecurityGroup, members: number): Conditi
   const limits = restrictedDirections(group)
   const does = limits.length > 0 ? `limits ${limits.join(' and ')}` : 'limits nothing itself'
   const whose = members === 1 ? 'has 1 pod' : `has ${members || 'no'} pods`
-  const message = `${does}, ${whose}`
+  const closed = appClosedBy(group)
+  const why = closed && `: keeps ${closed.kind} ${closed.name} closed until it joins a new group`
+  const message = `${does}, ${whose}${why ?? ''}`
   return { type: 'Ready', status: 'True', reason: 'Enforced', message }
 }
 

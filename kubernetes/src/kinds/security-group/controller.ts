@@ -37,13 +37,21 @@ import { KIND, type SecurityGroup } from './definition.ts'
 import { namespaceOfKey } from './members.ts'
 import { GROUP_NAME_LABEL, isForeign } from './meta.ts'
 import { ciliumOnlyFields, standardNetworkPolicies } from './network-policy.ts'
-import { memberLabel, referencedGroupsAndApps, restrictedDirections } from './rules.ts'
+import {
+  canonicalApp,
+  enforcedApps,
+  memberLabel,
+  referencedGroupsAndApps,
+  restrictedDirections,
+  wantedApps,
+} from './rules.ts'
+import { createStandIns } from './stand-ins.ts'
 
 /** Keeps a group until its members have lost its labels: without policies they would be closed. */
 const { hold, isHeld, letGo } = finalizerNamed('keelson.io/security-group')
 /** Pods change every second; their count need not be reported each time. */
 const REST_MS = 5_000
-/** For members that lose their labels. */
+/** For members that lose their labels, and for stand-ins to take effect. */
 const STEP_MS = 500
 /** How often it is looked whether what a group names is there. */
 const AGAIN_MS = 15_000
@@ -57,6 +65,7 @@ export function createSecurityGroupController(world: ControllerContext): Control
   const pods = watchPods(world)
   const apply = createApplier(world)
   const surroundings = watchSurroundings(world)
+  const standIns = createStandIns(world)
   let lookAtAll = (): void => undefined
   const toldAt = new Map<string, number>()
 
@@ -127,14 +136,19 @@ export function createSecurityGroupController(world: ControllerContext): Control
     return apps.length + others.length > 0 ? unknownReferencesCondition(apps, others) : undefined
   }
 
+  const isWalled = ({ metadata: { namespace = '' } }: SecurityGroup) =>
+    isTenantNamespace(namespace) && cluster.tenants.all().has(tenantNameOf(namespace))
+
   async function keep(group: SecurityGroup): Promise<number> {
     const { namespace = '' } = group.metadata
-    const isWalled =
-      isTenantNamespace(namespace) && cluster.tenants.all().has(tenantNameOf(namespace))
-    if (!isWalled) {
+    if (!isWalled(group)) {
       await updateObjectStatus(world, KIND, group, [noTenantCondition(namespace)], NOTHING)
       return AGAIN_MS
     }
+
+    if (await standIns.retire(group)) return STEP_MS
+    // Before the policies and the status change, which still hold the apps that leave.
+    if (!(await standIns.handOver(group))) return STEP_MS
 
     const problem = await settle(group)
     const missing = await missingFor(group)
@@ -142,9 +156,25 @@ export function createSecurityGroupController(world: ControllerContext): Control
     const isHeldBack = problem?.type === 'Ready'
     const facts = [isHeldBack ? problem : appliedCondition(group, members), problem, missing]
     const told = [...new Set(facts)].filter((fact) => fact !== undefined)
-    const fields = isHeldBack ? NOTHING : { members, limits: restrictedDirections(group) }
+    const attachments = wantedApps(group).map(canonicalApp)
+    const limits = restrictedDirections(group)
+    const fields = isHeldBack ? NOTHING : { members, limits, attachments }
     await updateObjectStatus(world, KIND, group, told, fields)
     return isHeldBack || missing ? AGAIN_MS : PERIOD_MS
+  }
+
+  async function dispose(group: SecurityGroup): Promise<number | undefined> {
+    if (enforcedApps(group).length > 0) {
+      // Without a tenant, a stand-in would never take effect.
+      const isFree = !isWalled(group) || (await standIns.handOver(group))
+      if (isFree) await api.patch(KIND, keyOf(group), { status: { attachments: [] } }, 'status')
+      return STEP_MS
+    }
+
+    if ((await membersOf(group)).length > 0) return STEP_MS
+
+    await letGo(api, KIND, group)
+    return undefined
   }
 
   return {
@@ -179,13 +209,7 @@ export function createSecurityGroupController(world: ControllerContext): Control
         return undefined
       }
 
-      if (group.metadata.deletionTimestamp) {
-        if (!isHeld(group)) return undefined
-        if ((await membersOf(group)).length > 0) return STEP_MS
-
-        await letGo(api, KIND, group)
-        return undefined
-      }
+      if (group.metadata.deletionTimestamp) return isHeld(group) ? dispose(group) : undefined
 
       if (!isHeld(group)) {
         // The change brings the key back.
@@ -203,4 +227,4 @@ export function createSecurityGroupController(world: ControllerContext): Control
   }
 }
 
-const NOTHING = { members: null, limits: null }
+const NOTHING = { members: null, limits: null, attachments: null }

@@ -1,6 +1,12 @@
 /** The CustomResourceDefinition and types of SecurityGroup. */
-import { type AppObject, appDefinition, readyPath, type Schema } from '../apps-group/index.ts'
-import { type Direction, SECURITY_GROUPS } from '../tenant/index.ts'
+import {
+  type AppObject,
+  appDefinition,
+  readyPath,
+  type Schema,
+  SECURITY_GROUPS,
+} from '../apps-group/index.ts'
+import type { Direction } from '../tenant/index.ts'
 
 /** Security groups. */
 export const KIND = SECURITY_GROUPS
@@ -51,6 +57,8 @@ export interface SecurityGroup extends AppObject {
     readonly members?: number
     /** Directions in which the network holds members to the rules. */
     readonly limits?: readonly Direction[]
+    /** The apps that it holds. One that leaves stays here until it cannot open by leaving. */
+    readonly attachments?: readonly AppReference[]
   }
 }
 
@@ -203,6 +211,7 @@ export const DEFINITION = appDefinition({
       items: { type: 'string' },
       description: 'Directions in which the rules are enforced.',
     },
+    attachments: { ...APPS, description: 'Apps and VMs for which the rules are enforced.' },
   },
   rules: [
     {

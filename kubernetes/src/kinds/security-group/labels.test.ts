@@ -41,9 +41,19 @@ it('removes from a pod only the labels of security groups that no longer apply t
   const labels = { ...app, [MEMBER]: '', [LIMITED]: '', 'app.kubernetes.io/name': 'x' }
   expect(labelChange(labels, DB, [group('a', ['ingress'])])).toBeUndefined()
   const none = { [MEMBER]: null, [LIMITED]: null }
-  expect(labelChange(labels, DB, [group('a', ['ingress'], '2026-01-01T00:00:00Z')])).toEqual(none)
+  const deleted = group('a', ['ingress'], '2026-01-01T00:00:00Z')
+  const handedOver = { ...deleted, status: { ...deleted.status, attachments: [] } }
+  expect(labelChange(labels, DB, [handedOver])).toEqual(none)
   expect(labelChange(labels, { ...DB, name: 'other' }, [group('a', ['ingress'])])).toMatchObject({
     ...none,
     'apps.cozystack.io/application.name': 'other',
   })
+})
+
+it('keeps the labels of an app that leaves a group until the group has handed it over', () => {
+  const labels = { ...app, [MEMBER]: '', [LIMITED]: '' }
+  const status = { limits: ['ingress'], attachments: [DB] } as const
+  const deleted = { ...group('a', undefined, '2026-01-01T00:00:00Z'), status }
+  const detached = { ...group('a', undefined), spec: {}, status }
+  for (const one of [deleted, detached]) expect(labelChange({}, DB, [one])).toEqual(labels)
 })

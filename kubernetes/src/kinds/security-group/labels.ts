@@ -4,7 +4,16 @@
  */
 import { type Direction, GROUPS_CHECKED, limitLabel } from '../tenant/index.ts'
 import type { AppReference, SecurityGroup } from './definition.ts'
-import { APP_PREFIX, appLabels, type Labels, MEMBER_PREFIX, memberLabel } from './rules.ts'
+import {
+  APP_PREFIX,
+  appLabels,
+  enforcedApps,
+  includesApp,
+  type Labels,
+  MEMBER_PREFIX,
+  memberLabel,
+  wantedApps,
+} from './rules.ts'
 
 const LIMITS = (['egress', 'ingress'] as const).map(limitLabel)
 
@@ -23,17 +32,17 @@ export function labelChange(
   app: AppReference | undefined,
   groups: Iterable<SecurityGroup>,
 ): Readonly<Record<string, string | null>> | undefined {
-  const own = app && appLabels(app)
-  const wanted: Record<string, string> = { ...own }
-  for (const { metadata, spec, status } of groups) {
+  const wanted: Record<string, string> = { ...(app && appLabels(app)) }
+  for (const group of groups) {
     // In the same write as its memberships, so that a member is never open.
     wanted[GROUPS_CHECKED] = ''
 
-    const { limits } = status ?? {}
-    const isMember = own && spec.attachments?.some((one) => isSame(appLabels(one), own))
-    if (!isMember || !limits || metadata.deletionTimestamp) continue
+    // An app that leaves stays a member until the group has handed it over.
+    const isMember = app && includesApp([...wantedApps(group), ...enforcedApps(group)], app)
+    const { limits } = group.status ?? {}
+    if (!isMember || !limits) continue
 
-    Object.assign(wanted, memberLabel(metadata.name))
+    Object.assign(wanted, memberLabel(group.metadata.name))
     for (const direction of limits as readonly Direction[]) wanted[limitLabel(direction)] = ''
   }
 
@@ -44,8 +53,4 @@ export function labelChange(
   const missing = Object.entries(wanted).filter(([name, value]) => labels[name] !== value)
   const change = [...missing, ...spare.map((name) => [name, null] as const)]
   return change.length > 0 ? Object.fromEntries(change) : undefined
-}
-
-function isSame(one: Labels, other: Labels): boolean {
-  return Object.entries(one).every(([name, value]) => other[name] === value)
 }

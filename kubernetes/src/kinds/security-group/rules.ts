@@ -1,4 +1,5 @@
 /** Normalizes SecurityGroup rules, for both Cilium and standard network policies. */
+import { sameData } from '@keelson/shared/model'
 import { APPS_GROUP } from '../apps-group/index.ts'
 import type { Direction } from '../tenant/index.ts'
 import type {
@@ -23,16 +24,38 @@ export function memberLabel(group: string): Labels {
   return { [`${MEMBER_PREFIX}${group}`]: '' }
 }
 
-/** The labels of an app's pods. */
-export function appLabels({ apiGroup, kind, name }: AppReference): Labels {
+/** The app that has the pods which a reference means. */
+export function canonicalApp({ apiGroup, kind, name }: AppReference): Required<AppReference> {
   const group = apiGroup || APPS_GROUP
   // A single-disk VirtualMachine becomes a VMInstance of the same name.
   const known = group === APPS_GROUP && kind === 'VirtualMachine' ? 'VMInstance' : kind
+  return { apiGroup: group, kind: known, name }
+}
+
+/** The labels of an app's pods. */
+export function appLabels(app: AppReference): Labels {
+  const { apiGroup, kind, name } = canonicalApp(app)
   return {
-    [`${APP_PREFIX}group`]: group,
-    [`${APP_PREFIX}kind`]: known,
+    [`${APP_PREFIX}group`]: apiGroup,
+    [`${APP_PREFIX}kind`]: kind,
     [`${APP_PREFIX}name`]: name,
   }
+}
+
+/** Whether one of the references means the app. */
+export function includesApp(apps: readonly AppReference[], app: AppReference): boolean {
+  const wanted = canonicalApp(app)
+  return apps.some((one) => sameData(canonicalApp(one), wanted))
+}
+
+/** The apps that a group is to hold. */
+export function wantedApps({ metadata, spec }: SecurityGroup): readonly AppReference[] {
+  return metadata.deletionTimestamp ? [] : (spec.attachments ?? [])
+}
+
+/** The apps that a group holds now. Until its status lists them, they are those of its spec. */
+export function enforcedApps({ spec, status }: SecurityGroup): readonly AppReference[] {
+  return status?.limits ? (status.attachments ?? spec.attachments ?? []) : []
 }
 
 /** One port of one protocol. "0" is every port, "ANY" every protocol. */

@@ -1,13 +1,10 @@
 /** Follows in which directions the security groups of each namespace restrict pods. */
 import type { KubeObject } from '../../api-server/index.ts'
-import { appKind, SDN_GROUP, watchGroupOwner } from '../apps-group/index.ts'
+import { SDN_GROUP, SECURITY_GROUPS, watchGroupOwner } from '../apps-group/index.ts'
 import type { ControllerContext } from '../context.ts'
 
 /** What a rule is about: who reaches a pod, or whom it reaches. */
 export type Direction = 'egress' | 'ingress'
-
-/** The kind of security groups. */
-export const SECURITY_GROUPS = appKind('SecurityGroup', 'securitygroups', SDN_GROUP)
 
 interface Group extends KubeObject {
   readonly status?: { readonly limits?: readonly Direction[] }

@@ -15,7 +15,6 @@ import { createQuotaController, createQuotaGranter } from './quota.ts'
 import { TENANT_ROLES } from './roles.ts'
 import { createRootDomainController } from './root-domain.ts'
 
-export { SECURITY_GROUPS } from './group-limits.ts'
 export { confinedRules, EVERYWHERE } from './lan-rules.ts'
 export {
   ALL_PODS,

@@ -5,7 +5,12 @@ import { KeelsonError } from '@keelson/shared/errors'
 import { recordName, tenantOf } from '../../cluster/index.ts'
 import type { Controller } from '../../controllers/index.ts'
 import { watchPendingAddresses } from '../app/index.ts'
-import { type ConditionInput, updateObjectStatus, warningConditions } from '../apps-group/index.ts'
+import {
+  type ConditionInput,
+  updateObjectStatus,
+  warningConditions,
+  watchClosedApps,
+} from '../apps-group/index.ts'
 import type { ControllerContext } from '../context.ts'
 import { hold, isHeld, isInstalled, letGo } from '../kubevirt/index.ts'
 import { createClaimLookup } from '../persistent-volume/index.ts'
@@ -40,6 +45,7 @@ export function createVmInstanceController(world: ControllerContext): Controller
   const companion = createCompanionReconciler(world)
   const ownNetworks = createKeelsonNetworkFinder(world)
   const addresses = watchPendingAddresses(world, VM_INSTANCES.kind, () => instances.all())
+  const closed = watchClosedApps(world, VM_INSTANCES.kind)
   const hasEngine = isInstalled(world, 'virtualmachines.kubevirt.io')
 
   /** Object keys by VM name. */
@@ -53,6 +59,7 @@ export function createVmInstanceController(world: ControllerContext): Controller
     const fields = vm ? instanceStatusFields(vm) : { phase: 'Pending', host: null, address: null }
     const warnings = warningConditions([
       ...(await addresses.warningsOf(instance)),
+      ...closed.warningsOf(instance),
       ...(manifestOf(instance, disks.all()) ? [] : [TOO_LARGE]),
     ])
 
@@ -150,6 +157,7 @@ export function createVmInstanceController(world: ControllerContext): Controller
         look(key)
       })
       addresses.onChange(look)
+      closed.onChange(look)
       disks.onChange((disk) => {
         for (const key of users.get(disk) ?? []) look(key)
       })
