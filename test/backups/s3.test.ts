@@ -45,7 +45,10 @@ it('an S3 backup target can be initialized again after its initialization was in
   const target = s3.target('new')
   const leftover = 'a'.repeat(64)
   await s3.put(`new/keelson/keys/${leftover}`, Buffer.from('{}'))
-  expect(await createClient(node, target).ok(tasks.check())).toEqual({ repositories: 0 })
+  expect(await createClient(node, target).ok(tasks.check())).toEqual({
+    repositories: 0,
+    isLocal: false,
+  })
   expect(await listTarget(target, 'keelson/keys')).not.toContain(leftover)
 })
 
@@ -54,7 +57,7 @@ it('an S3 target records which cluster writes to it, and a corrupt pack file is 
   await seedTarget((path, data) => s3.put(`repair/${path}`, data))
 
   const client = createClient(node, target)
-  expect(await client.ok(tasks.check())).toEqual({ repositories: 1 })
+  expect(await client.ok(tasks.check())).toEqual({ repositories: 1, isLocal: false })
   expect(await listTarget(target, 'keelson')).toContain('writer-one')
   await node.write(0, 2 ** 20, 'data')
   await node.snapshot('partial')

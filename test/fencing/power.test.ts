@@ -5,7 +5,7 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { freePort } from '@keelson/shared/testing'
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import { answered, linkFor, newVisitor, startBrowser } from '../console/browser.ts'
+import { linkFor, newVisitor, startBrowser } from '../console/browser.ts'
 import type { Ran } from '../e2e/cluster.ts'
 import { type Cluster, startCluster } from '../programs/cluster.ts'
 import { access, type Program } from '../programs/index.ts'
@@ -79,7 +79,7 @@ it('switches the power from the web console', async () => {
   const page = await (await newVisitor(browser)).newPage()
   const click = (name: string) => page.getByRole('button', { name, exact: true }).click()
   await page.goto(await linkFor(path('config.yaml')))
-  await answered(page)
+  await page.getByRole('navigation', { name: 'Pages' }).waitFor()
   await page.goto(new URL(`/#/hosts/${NODE}`, page.url()).href)
 
   await click('Power off…')
@@ -108,7 +108,7 @@ it("shows a fencing problem on the node's page in the web console", async () => 
   await using browser = await startBrowser()
   const page = await (await newVisitor(browser)).newPage()
   await page.goto(await linkFor(path('config.yaml')))
-  await answered(page)
+  await page.getByRole('navigation', { name: 'Pages' }).waitFor()
   await page.goto(new URL(`/#/hosts/${NODE}`, page.url()).href)
 
   const section = page.locator('section', { hasText: 'Power and fencing' })

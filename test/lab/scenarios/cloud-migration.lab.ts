@@ -40,7 +40,7 @@ it('a guest keeps running through a live migration, and its display reconnects',
   await using browser = await startBrowser()
   const page = await (await newVisitor(browser)).newPage()
   await page.goto(await linkFor(join(directory, 'config.yaml')))
-  await page.locator('main h1').first().waitFor()
+  await page.getByRole('navigation', { name: 'Pages' }).waitFor()
   await page.goto(new URL('#/machines/web', page.url()).href)
   await page.getByRole('button', { name: 'Open display' }).click()
 
