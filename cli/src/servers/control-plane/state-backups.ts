@@ -9,14 +9,25 @@ const UNIT = 'keelson-state-backup'
 
 /** Enables the timer on a server that runs a coordinator. */
 export async function installStateBackups(host: RemoteHost): Promise<void> {
-  for (const name of [`${UNIT}.service`, `${UNIT}.timer`]) {
-    const content = await readSystemdFile(name)
-    await writeFiles(host, [{ path: `/etc/systemd/system/${name}`, content, mode: '644' }])
-  }
-
+  await writeUnit(host, `${UNIT}.service`)
+  await writeUnit(host, `${UNIT}.timer`)
   await host.run(`set -e
     install -d -m 700 -o keelson ${STATE_BACKUP_DIRECTORY}
     systemctl enable -q --now ${UNIT}.timer`)
+}
+
+/** Replaces the service where it is installed. A removed, masked or disabled backup stays so. */
+export async function updateStateBackups(host: RemoteHost): Promise<void> {
+  const found = await host.run(`[ ! -f /etc/systemd/system/${UNIT}.service ] || echo installed`)
+  if (!found.includes('installed')) return
+
+  await writeUnit(host, `${UNIT}.service`)
+  await host.run('systemctl daemon-reload')
+}
+
+async function writeUnit(host: RemoteHost, name: string): Promise<void> {
+  const content = await readSystemdFile(name)
+  await writeFiles(host, [{ path: `/etc/systemd/system/${name}`, content, mode: '644' }])
 }
 
 /** Takes a backup now, the way the timer does. */

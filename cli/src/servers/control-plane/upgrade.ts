@@ -3,6 +3,7 @@ import { basename } from 'node:path'
 import { KeelsonError } from '@keelson/shared/errors'
 import type { Session } from '../../verb/index.ts'
 import {
+  naming,
   restartService,
   runOn,
   type ServiceDescription,
@@ -21,6 +22,7 @@ import {
   selectRelease,
 } from './release.ts'
 import { installCoordinatorUnit, installEtcdUnits } from './services.ts'
+import { updateStateBackups } from './state-backups.ts'
 import { orRetry, readStatus } from './status.ts'
 
 /** A server, and "host:port" of its coordinator in the cluster status. */
@@ -86,6 +88,9 @@ export function coordinatorService(
 
     async select() {
       report(server.name, 'switching to the new release')
+
+      // The service calls the CLI of `current`, so it changes first, and must suit both releases.
+      await naming(server.name, updateStateBackups(server.host))
 
       // The unverified release of an interrupted upgrade must not become the one to roll back to.
       const unverified = await runOn(server, `cat ${UPGRADE_MARK} 2>/dev/null || true`)
