@@ -111,7 +111,7 @@ tests:
           - exp_labels: { severity: none, node: n2 }
             exp_annotations:
               summary: Node n2 was lost within the last 90 minutes.
-              command: keelson volume resync
+              command: keelson volume sync list
       - { eval_time: 100m, alertname: KeelsonNodeJustLost }
       - eval_time: 10m
         alertname: KeelsonDiskFails
@@ -188,7 +188,7 @@ tests:
           - exp_labels: { severity: warning }
             exp_annotations:
               summary: 3 resyncs have made no progress for 30 minutes.
-              command: keelson volume resync
+              command: keelson volume sync list
       - eval_time: 20m
         alertname: KeelsonVolumesDegraded
         exp_alerts:

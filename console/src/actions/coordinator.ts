@@ -8,7 +8,7 @@ export const FORGET_COORDINATOR: Action<Managed> = {
   title: 'Forget',
   done: 'is forgotten',
   method: 'ForgetCoordinator',
-  commandOf: ({ meta }) => cli('cluster coordinator forget', [meta.name]),
+  commandOf: ({ meta }) => cli('cluster coordinator delete', [meta.name]),
   async run({ meta }, _, dryRun) {
     await callApi(forgetCoordinator, { address: meta.name, dryRun })
     return 'It is no longer reported as down. Its etcd member, if any, is not removed.'

@@ -60,7 +60,7 @@ export const CREATE_TENANT: Action<Managed> = {
   done: 'created',
   method: 'CreateTenant',
   commandOf: (_, { cpus, machines, memory, name = '', parent, storage }) =>
-    cli('tenant create', [name], { parent, cpu: cpus, memory, storage, machines }),
+    cli('tenant create', [name], { parent, cpu: cpus, memory, storage, vms: machines }),
   makes: ({ name }) => `tenant/${name}`,
   fieldsOf: () => [
     { ...nameField('tenant'), hint: 'A hyphen makes a child: shop-web needs the parent shop.' },

@@ -45,7 +45,7 @@ const START_MAINTENANCE: Action<Node> = {
   method: 'DrainNode',
   isForOne: true,
   appliesTo: ({ status }) => status.phase === 'Online' && status.maintenanceUntil === undefined,
-  commandOf: ({ meta }) => `${cli('node drain', [meta.name])} --keep-replicas`,
+  commandOf: ({ meta }) => cli('node maintenance enable', [meta.name]),
   async run({ meta: { name } }, _, dryRun) {
     const {
       blockers,
@@ -66,7 +66,7 @@ const END_MAINTENANCE: Action<Node> = {
   done: 'is back in service',
   method: 'RestoreNode',
   appliesTo: ({ status }) => status.maintenanceUntil !== undefined,
-  commandOf: ({ meta }) => cli('node restore', [meta.name]),
+  commandOf: ({ meta }) => cli('node resume', [meta.name]),
   async run({ meta: { name } }, _, dryRun) {
     await callApi(restoreNode, { name, dryRun })
     return 'The node becomes schedulable. Its VMs migrate back once their replicas have resynced.'

@@ -134,7 +134,7 @@ export const POOL_ACTIONS: readonly Action<StoragePool>[] = [
     isForOne: true,
     done: 'shown',
     method: 'RevealRecoveryKey',
-    commandOf: ({ meta }) => cli('pool recovery-key', [meta.name]),
+    commandOf: ({ meta }) => cli('pool recovery-key show', [meta.name]),
     async run({ meta }, _, dryRun, { onSecret }) {
       const { recoveryKey } = await callApi(revealRecoveryKey, {
         ...poolRequest(meta.name),
@@ -189,7 +189,7 @@ export const POOL_ACTIONS: readonly Action<StoragePool>[] = [
     appliesTo: ({ spec }) => spec.cordoned === true,
     done: 'is uncordoned',
     method: 'RestoreStoragePool',
-    commandOf: ({ meta }) => cli('pool restore', [meta.name]),
+    commandOf: ({ meta }) => cli('pool resume', [meta.name]),
     async run({ meta }, _, dryRun) {
       await callApi(restoreStoragePool, { ...poolRequest(meta.name), dryRun })
       return 'accepts new replicas'

@@ -10,7 +10,7 @@ export const SNAPSHOT_ACTIONS: readonly Action<Snapshot>[] = [
     title: 'Restore',
     done: 'is restored',
     method: 'RestoreSnapshot',
-    commandOf: ({ meta }, { volume }) => cli('snapshot restore', [meta.name], { to: volume }),
+    commandOf: ({ meta }, { volume }) => cli('snapshot restore', [meta.name], { name: volume }),
     isForOne: true,
     fieldsOf: ([snapshot]) => [
       {

@@ -11,9 +11,9 @@ export const TENANT_ACTIONS: readonly Action<Tenant>[] = [
     done: 'has its new quota',
     method: 'UpdateTenant',
     commandOf: ({ meta }, { cpus, machines, memory, storage }) => {
-      const limits = { cpu: cpus, memory, storage, machines }
+      const limits = { cpu: cpus, memory, storage, vms: machines }
       const unbounded = Object.entries(limits).flatMap(([name, value]) => (value ? [] : name))
-      return cli('tenant quota', [meta.name], { ...limits, unbounded })
+      return cli('tenant update', [meta.name], { ...limits, unbounded })
     },
     isElsewhere: true,
     isForOne: true,

@@ -94,7 +94,7 @@ const RESET_PASSWORD: Action<VirtualMachine> = {
       errorPattern: /^password:/,
     },
   ],
-  commandOf: ({ meta }, { user }) => cli('vm reset-password', [meta.name], { user }),
+  commandOf: ({ meta }, { user }) => cli('vm password set', [meta.name], { user }),
   async run({ meta }, { password = '', user = '' }, dryRun) {
     const request = { name: meta.name, expectedUid: meta.uid, user, password, dryRun }
     await callApi(resetVirtualMachinePassword, request)
@@ -113,7 +113,7 @@ const RESCUE: Action<VirtualMachine> = {
     KEYS_FIELD,
     FORCE_FIELD,
   ],
-  commandOf: (vm, values) => imageCommand('vm rescue', vm, values),
+  commandOf: (vm, values) => imageCommand('vm rescue enable', vm, values),
   run: withImport(async (vm, values, dryRun) => {
     const { image = '', keys } = values
     const request = { ...restartRequest(vm, values), image, sshKeys: linesOf(keys), dryRun }
@@ -129,7 +129,8 @@ const UNRESCUE: Action<VirtualMachine> = {
   isForOne: true,
   appliesTo: ({ status }) => status.rescue !== undefined,
   fieldsOf: () => [FORCE_FIELD],
-  commandOf: ({ meta }, { force }) => cli('vm unrescue', [meta.name], { force: force === 'yes' }),
+  commandOf: ({ meta }, { force }) =>
+    cli('vm rescue disable', [meta.name], { force: force === 'yes' }),
   async run(vm, values, dryRun) {
     await callApi(unrescueVirtualMachine, { ...restartRequest(vm, values), dryRun })
     return 'the rescue system is shut down, and its disk is deleted'

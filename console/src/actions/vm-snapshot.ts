@@ -73,7 +73,7 @@ function cloneAction<Row extends Managed>(sourceOf: (row: Row) => CloneSource): 
       const label = formatLabels(withMembership({}, linesOf(groups)))
       const { snapshot, virtualMachine } = sourceOf(row)
       return cli('vm clone', [virtualMachine], {
-        to: name,
+        name,
         class: storageClass,
         label,
         snapshot,

@@ -85,7 +85,7 @@ export const GROW_VOLUME: Action<Volume> = {
   title: 'Grow',
   done: 'grows',
   method: 'ResizeVolume',
-  commandOf: ({ meta }, { size }) => cli('volume resize', [meta.name], { size }),
+  commandOf: ({ meta }, { size }) => cli('volume update', [meta.name], { size }),
   fieldsOf: (volumes) => {
     const largest = Math.max(...volumes.map(({ spec }) => spec.sizeBytes))
     const initial = `${Math.ceil((largest * 1.5) / 2 ** 30)}GiB`
@@ -102,7 +102,8 @@ const move: Action<Volume> = {
   title: 'Move',
   done: 'moves',
   method: 'MoveReplica',
-  commandOf: ({ meta }, { from, to }) => cli('volume move', [meta.name], { from, to }),
+  commandOf: ({ meta }, { from, to }) =>
+    cli('volume replica migrate', [meta.name], { node: from, to }),
   fieldsOf: (volumes) => [sharedNode('from', 'Replica on')(volumes), toNode],
   async run({ meta }, { from = '', to = '' }, dryRun) {
     const question = {
@@ -266,7 +267,7 @@ const clone: Action<Volume> = {
   title: 'Clone',
   done: 'is cloned',
   method: 'CloneVolume',
-  commandOf: ({ meta }, { name }) => cli('volume clone', [meta.name], { to: name }),
+  commandOf: ({ meta }, { name }) => cli('volume clone', [meta.name], { name }),
   isForOne: true,
   fieldsOf: ([volume]) => [
     {

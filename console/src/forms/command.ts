@@ -7,7 +7,7 @@ export type Flags = Readonly<Record<string, string | boolean | readonly string[]
 export const shellQuote = (text: string): string =>
   /^[\w.,:=/@-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`
 
-/** For example `cli('vm move', ['web'], { to: 'n2' })`. */
+/** For example `cli('vm migrate', ['web'], { to: 'n2' })`. */
 export function cli(verb: string, args: readonly string[], flags: Flags = {}): string {
   const options = Object.entries(flags).flatMap(([name, value]) => {
     if (!value) return []

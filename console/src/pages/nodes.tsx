@@ -19,7 +19,8 @@ export const Nodes = resourcePage({
   title: 'Nodes',
   noun: 'node',
   command: 'node',
-  about: 'A node is a server that runs the Keelson agent. Add one with "keelson node enroll".',
+  about:
+    'A node is a server that runs the Keelson agent. Add one with "keelson node add --agent-only".',
   source: { method: listNodes, on: ['node'], rowsOf: ({ nodes }) => nodes },
   get: getNode,
   rowOf: ({ node }) => node,

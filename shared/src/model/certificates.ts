@@ -11,7 +11,7 @@ export const CA_ROTATION_CAPABILITY = 'ca-rotation'
 export function certificateRevoked(node: string): KeelsonError {
   return new KeelsonError('PERMISSION_DENIED', `the certificate of node "${node}" was revoked`, {
     details: [
-      'to readmit the node, run keelson node enroll, or give its agent a token from:',
+      'to readmit the node, run keelson node add --agent-only, or give its agent a token from:',
       `keelson cluster join-token create --node ${node}`,
     ],
   })

@@ -52,8 +52,8 @@ function useSteps(): readonly Step[] {
       title: 'Add a node',
       text: (
         <>
-          Run <code>keelson node enroll ADDRESS --install-packages</code>, or start an agent with a
-          join token.
+          Run <code>keelson node add ADDRESS --agent-only --install-packages</code>, or start an
+          agent with a join token.
         </>
       ),
       action: CREATE_JOIN_TOKEN,

@@ -102,7 +102,7 @@ spec:
             severity: none
           annotations:
             summary: Node {{ $labels.node }} was lost within the last 90 minutes.
-            command: keelson volume resync
+            command: keelson volume sync list
         - alert: KeelsonRackOffline
           expr: max by (rack) (keelson_node_online * on (node) group_left (rack) max by (node, rack)
             (keelson_node_info{rack!=""})) == 0 unless on ()
@@ -180,7 +180,7 @@ spec:
             severity: warning
           annotations:
             summary: "{{ $value }} resyncs have made no progress for 30 minutes."
-            command: keelson volume resync
+            command: keelson volume sync list
         - alert: KeelsonPoolNotReady
           expr: min by (node, pool) (keelson_pool_ready) == 0 unless on (node) keelson_node_online == 0
           for: 5m

@@ -76,7 +76,7 @@ export function Topology({ query }: HashRoute): JSX.Element {
   const trace = useQuery(tracePackets, request, { on: TRACED_KINDS })
   const graph = useTopologyGraph(values)
   const command = request
-    ? cli('network trace', [request.from, request.to], {
+    ? cli('network explain', [request.from, request.to], {
         port: [protocol.toLowerCase(), port].filter(Boolean).join(':'),
       })
     : cli('network list', [], { tenant })

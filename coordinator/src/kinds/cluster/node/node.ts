@@ -73,7 +73,7 @@ export function decideEnrollNode(state: StateView, command: CommandOf<'EnrollNod
 function nodeNameTaken(name: string): KeelsonError {
   return new KeelsonError('ALREADY_EXISTS', `another server has already joined as node "${name}"`, {
     details: [
-      `if this is that server, reinstalled, it keeps its data with: keelson node enroll ADDRESS --name ${name} --reinstalled`,
+      `if this is that server, reinstalled, it keeps its data with: keelson node add ADDRESS --agent-only --name ${name} --reinstalled`,
       `without SSH: keelson node revoke ${name}, then join with a new token from keelson cluster join-token create --node ${name}`,
       `if that server is permanently gone: keelson node delete ${name}`,
     ],

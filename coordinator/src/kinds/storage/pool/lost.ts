@@ -104,7 +104,7 @@ function requirePoolUnusable(
       pool,
       'is locked, not lost',
       errorReason,
-      `use keelson pool unlock ${id}; if its key is gone for good: --accept-data-loss`,
+      `use keelson pool unlock ${id} --key-file FILE; if its key is gone for good: --accept-data-loss`,
     )
   }
 

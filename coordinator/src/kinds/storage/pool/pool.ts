@@ -29,7 +29,7 @@ export function decideCreatePool(state: StateView, command: CommandOf<'CreatePoo
   if (findNode(state, command.spec.node).spec.witness) {
     refusePrecondition(
       `node "${command.spec.node}" is a witness, which stores no data`,
-      `keelson node witness ${command.spec.node} --off`,
+      `keelson node update ${command.spec.node} --role regular`,
     )
   }
 

@@ -59,7 +59,7 @@ export function syncWait({ meta, spec, status }: Volume, replica: Replica): Wait
     return {
       reason: `the paused resync to ${node}`,
       node,
-      remedy: `keelson volume resync ${meta.name} --resume`,
+      remedy: `keelson volume sync resume ${meta.name}`,
     }
   }
 
