@@ -43,7 +43,7 @@ async function benchDrain(note: Note): Promise<void> {
     await ask(`node drain ${node} --plan ${planId} --timeout 20m`)
 
     const [value, peer] = [performance.now() - began, Number(durationMs)]
-    await ask(`node restore ${node}`)
+    await ask(`node resume ${node}`)
 
     const name = `machines: ${which} drain of ${DRAINED}`
     note({ name: `${name}, beside its dry run`, value, peer, unit: 'ms', goal: 2, ...LESS })

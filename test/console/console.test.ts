@@ -27,6 +27,7 @@ const PAGES = [
   'tasks',
   'placement',
   'capacity',
+  'show',
   'plans',
   'kubernetes',
 ]
@@ -291,7 +292,7 @@ describe("a VM's serial console", () => {
     // It has the focus.
     await page.keyboard.press('Enter')
     await reads('Press Enter for a login prompt', dialog())
-    await demo.keelson(`vm move ${name}`)
+    await demo.keelson(`vm migrate ${name}`)
 
     const { virtualMachine } = JSON.parse(await demo.keelson(`vm show ${name} -o json`))
     await prints(`as its node ${virtualMachine.status.node}`)

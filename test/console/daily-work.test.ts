@@ -120,7 +120,7 @@ it('cancels a task, and lists internal tasks only on request', async () => {
   await user.open('Cancel task')
   await submit()
   await shows('cancelled by user/ada')
-  await cluster.ok('node restore sim-c-01')
+  await cluster.ok('node resume sim-c-01')
 
   expect(await visibleText(user.page.locator('main'))).not.toContain('backup-base-')
   await user.page.getByLabel('Show internal').check()

@@ -107,7 +107,7 @@ it('turns encryption in transit on, and shows the change when the CLI turns it o
   await admin.section('Enabled').waitFor()
   await admin.audit('transit-encryption')
   expect((await cluster.ok('cluster transit-encryption show')).match(/ yes\b/g)).toHaveLength(3)
-  expect(await cluster.ok('cluster transit-encryption disable')).toContain('Disabled')
+  await cluster.ok('cluster settings set network.transit-encryption=off')
   await admin.section('Disabled').waitFor()
 })
 

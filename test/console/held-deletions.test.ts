@@ -29,7 +29,7 @@ it('lists the deletions that are on hold after a cluster restore, and carries ou
   // The backup has deletions that the node has not carried out.
   await node.stop()
   for (const name of ['a', 'b']) await ok(`volume delete ${name} --no-wait`)
-  await ok(`cluster backup ${cluster.path('backup')}`)
+  await ok(`cluster backup create ${cluster.path('backup')}`)
   await cluster.coordinators[0]!.stop()
   await ok(`cluster restore --data ${cluster.path('restored')} ${cluster.path('backup')}`)
   cluster.startCoordinator(0, `--data=${cluster.path('restored')}`)

@@ -56,7 +56,7 @@ it('reserves and assigns a floating IP', async () => {
   await admin.submit()
   await shows('Assigned')
   await admin.audit('reserved-floating-ips')
-  expect(await cluster.ok('vm inventory')).toContain('"ansible_host": "192.0.2.9"')
+  expect(await cluster.ok('vm inventory export')).toContain('"ansible_host": "192.0.2.9"')
   await admin.visit('machines/web')
   await shows('@192.0.2.9')
   expect(await cluster.ok('floating-ip update www --vm none')).toMatch(/192.0.2.9 +Reserved/)

@@ -54,7 +54,7 @@ it("a restore overwrites a stopped VM's disk that has grown since the backup, an
   const [monday, tuesday] = [randomBytes(2 ** 20), randomBytes(8 * 2 ** 20)]
   await writeFile(await device(), monday, { flag: 'r+', flush: true })
   await ask('backup create monday --vm web')
-  await ask('volume resize data --size 8MiB')
+  await ask('volume update data --size 8MiB')
   await writeFile(await device(), tuesday, { flag: 'r+', flush: true })
 
   await ask('backup restore monday --in-place')

@@ -119,7 +119,7 @@ it('rotates the CA under load, with no change lost and no node offline', async (
   const stopNewLoad = startLoad(api, 'new')
   const acknowledged = [...(await stopOldLoad())]
 
-  expect(await keelson('cluster', 'backup', path('backup'))).toMatchObject({ code: 0 })
+  expect(await keelson('cluster', 'backup', 'create', path('backup'))).toMatchObject({ code: 0 })
   expect(await keelson('cluster', 'ca', 'retire')).toMatchObject({ code: 0 })
 
   for (const context of ['user.yaml', ...contexts]) {

@@ -39,7 +39,10 @@ describe("the README's tour of the CLI", () => {
     const list = await cluster.keelson('node', 'list', '-o', 'name')
     expect(list.stdout).toBe(`node/${cluster.node}\n`)
 
-    const hardware = (await cluster.keelson('node', 'hardware', cluster.node, '-o', 'json')).json()
+    const hardware = (
+      await cluster.keelson('node', 'hardware', 'show', cluster.node, '-o', 'json')
+    ).json()
+
     const names = hardware.hardware.sections.map(
       (section: { meta: { name: string } }) => section.meta.name,
     )
@@ -58,9 +61,9 @@ describe("the README's tour of the CLI", () => {
     await writeFile(device, bytes, { flag: 'r+', flush: true })
     expect((await cluster.keelson('snapshot', 'create', 'before', '--volume', 'data')).code).toBe(0)
     await writeFile(device, Buffer.alloc(MIB, 'x'), { flag: 'r+', flush: true })
-    expect((await cluster.keelson('volume', 'resize', 'data', '--size', '96MiB')).code).toBe(0)
+    expect((await cluster.keelson('volume', 'update', 'data', '--size', '96MiB')).code).toBe(0)
 
-    const restored = await cluster.keelson('snapshot', 'restore', 'before', '--to', 'old')
+    const restored = await cluster.keelson('snapshot', 'restore', 'before', '--name', 'old')
     expect(restored.stderr).toBe('')
 
     const old = await readFile(await devicePath('old'))
@@ -355,7 +358,7 @@ describe('faults', () => {
 
   it('a backup restores the same cluster, and a damaged store is reported', async () => {
     const backup = join(cluster.directory, 'backup')
-    expect((await cluster.keelson('cluster', 'backup', backup)).code).toBe(0)
+    expect((await cluster.keelson('cluster', 'backup', 'create', backup)).code).toBe(0)
     await cluster.coordinator.stop('SIGKILL')
 
     const store = join(cluster.directory, 'coordinator', 'store', 'data.mdb')

@@ -85,11 +85,11 @@ it('announces new coordinators to connected clients', async () => {
 
   await expect.poll(output('cluster status'), SLOWLY).toContain('Control plane: yes')
   await expect
-    .poll(() => keelson(`node can-reboot sim-b-01 --server ${addresses[2]}`), SLOWLY)
+    .poll(() => keelson(`node maintenance verify sim-b-01 --server ${addresses[2]}`), SLOWLY)
     .toMatchObject({
       code: 0,
     })
-  expect(await keelson(`cluster coordinator forget ${addresses[1]}`)).toMatchObject({ code: 6 })
+  expect(await keelson(`cluster coordinator delete ${addresses[1]}`)).toMatchObject({ code: 6 })
 })
 
 it("after the first server fails, the cluster still serves agents and the CLI, and refuses a reboot that would break etcd's quorum", async () => {
@@ -105,13 +105,13 @@ it("after the first server fails, the cluster still serves agents and the CLI, a
     code: 0,
   })
 
-  const { code, stderr, stdout } = await keelson('node can-reboot sim-b-01')
+  const { code, stderr, stdout } = await keelson('node maintenance verify sim-b-01')
   expect(code).toBe(4)
   expect(stdout + stderr).toMatch(/etcd would lose quorum, with \d of 3 members left; bring /)
 })
 
-it('"cluster coordinator forget" removes a stopped coordinator from the list until it starts again', async () => {
-  const forget = `cluster coordinator forget ${addresses[0]}`
+it('"cluster coordinator delete" removes a stopped coordinator from the list until it starts again', async () => {
+  const forget = `cluster coordinator delete ${addresses[0]}`
   expect(await keelson(`${forget} --dry-run`)).toMatchObject({ code: 0 })
   expect(await output('cluster coordinator list')()).toMatch(/ down .* sim-a-01/)
   expect(await keelson(forget)).toMatchObject({ code: 0 })
@@ -126,7 +126,7 @@ it("hands leadership over when the leader's node enters maintenance mode", async
 
   const before = await leader()
   const node = NODES[addresses.indexOf(before)]
-  expect(await keelson(`node drain ${node} --keep-replicas`)).toMatchObject({ code: 0 })
+  expect(await keelson(`node maintenance enable ${node}`)).toMatchObject({ code: 0 })
   await expect.poll(leader, SLOWLY).toBeOneOf(addresses.filter((one) => one !== before))
   await expect
     .poll(output(`cluster coordinator list --server ${before}`), SLOWLY)

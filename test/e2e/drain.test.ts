@@ -50,13 +50,13 @@ describe('a drain', () => {
       await keelson(`node drain ${node}`)
       expect(await nodesOf('volume', 'db')).not.toContain(node)
       expect(await nodesOf('snapshot', 'nightly')).not.toContain(node)
-      await keelson('snapshot restore nightly --to again')
+      await keelson('snapshot restore nightly --name again')
       expect(await nodesOf('volume', 'again')).toHaveLength(3)
       await keelson('volume delete again')
     }
 
     await keelson('snapshot rollback nightly')
-    for (const node of original) await keelson(`node restore ${node}`)
+    for (const node of original) await keelson(`node resume ${node}`)
   })
 
   it('moves the unreplicated disks of a stopped VM together, and ignores cached images', async () => {
@@ -73,7 +73,7 @@ describe('a drain', () => {
       async () => !(await run('operation list')).stdout.includes('Running') || undefined,
     )
 
-    const reboot = await run(`node can-reboot ${node}`)
+    const reboot = await run(`node maintenance verify ${node}`)
     expect(reboot.stdout + reboot.stderr).toContain(disks[0].volume)
     expect(reboot.stdout + reboot.stderr).not.toContain('image-')
 
@@ -84,7 +84,7 @@ describe('a drain', () => {
     await keelson('vm stop web')
     await untilVm('web', 'STOPPED')
     await keelson(`node drain ${node}`)
-    await keelson(`node can-reboot ${node}`)
+    await keelson(`node maintenance verify ${node}`)
     await keelson('vm start web')
     expect((await untilVm('web', 'RUNNING')).node).not.toBe(node)
   })

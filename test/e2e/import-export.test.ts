@@ -52,7 +52,7 @@ async function expectDisk(volume: string): Promise<void> {
 beforeAll(async () => {
   // The VMs stay halted. With this engine and label, placement needs neither libvirt nor KVM.
   cluster = await startEndToEnd(undefined, ['--label', 'machine.keelson.io/emulation=true'])
-  await ok('cluster vm-engine set KubeVirt', ADMIN)
+  await ok('cluster settings set vm.engine=KubeVirt', ADMIN)
 
   const pool = await poolDirectory(cluster, 'pool')
   await ok(`pool create main --node ${cluster.node} --kind FILE_THIN --path ${pool}`, ADMIN)
@@ -120,8 +120,12 @@ it('an OVA is imported only once under a name, and exporting the VM yields the s
 
 it('a refused export does not overwrite an existing file', async () => {
   writeFileSync(path('kept'), 'old')
-  expect((await run('volume export erp-root --to kept')).stderr).toContain('already exists')
-  expect((await run('volume export none --to kept --force')).stderr).toContain('does not exist')
+  expect((await run('volume export erp-root --output-file kept')).stderr).toContain(
+    'already exists',
+  )
+  expect((await run('volume export none --output-file kept --force')).stderr).toContain(
+    'does not exist',
+  )
   expect(globSync(path('kept*')).map((file) => readFileSync(file, 'utf8'))).toEqual(['old'])
 })
 
@@ -144,7 +148,7 @@ it('creates an image from a volume, and keeps the image when the volume is delet
 })
 
 it('creating a VM on a node without libvirt fails, and names the package to install', async () => {
-  await ok('cluster vm-engine set libvirt', ADMIN)
+  await ok('cluster settings set vm.engine=libvirt', ADMIN)
   await expect.poll(() => ok(`node show ${cluster.node}`, ADMIN)).toContain('Hypervisor problem')
   const { code, stderr } = await run('vm create web --cpu 1 --memory 64MiB', ADMIN)
   expect(stderr).toContain('install libvirt-daemon-system')
@@ -158,8 +162,8 @@ it('a tenant can dry-run the import of an OVA with a CD, and the real import att
   const drive = item({ ResourceType: 15, HostResource: 'ovf:/file/cd' })
   const ovf = descriptor(16, `${drive}<File ovf:id="cd" ovf:href="setup.iso"/>`)
   packOva(path('cd.ova'), { 'vm.ovf': ovf.replace('ovf:fileRef="file1"', ''), 'setup.iso': iso })
-  await ok('cluster vm-engine set KubeVirt', ADMIN)
-  await ok('tenant quota shop --storage 1GiB', ADMIN)
+  await ok('cluster settings set vm.engine=KubeVirt', ADMIN)
+  await ok('tenant update shop --storage 1GiB', ADMIN)
   expect(await ok('vm import setup --from cd.ova --dry-run')).toContain('would be created')
 
   const { virtualMachine } = JSON.parse(await ok('vm import setup --from cd.ova -o json'))

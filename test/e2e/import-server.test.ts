@@ -63,7 +63,7 @@ beforeAll(async () => {
   // The VMs stay halted. With this engine and label, placement needs neither libvirt nor KVM.
   cluster = await startEndToEnd(undefined, ['--label', 'machine.keelson.io/emulation=true'])
   pve = await startProxmox(join(cluster.directory, 'pve'))
-  await ok('cluster vm-engine set KubeVirt', ADMIN)
+  await ok('cluster settings set vm.engine=KubeVirt', ADMIN)
   pool = await poolDirectory(cluster, 'pool')
   execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=2G', 'tmpfs', pool])
   await ok(`pool create main --node ${cluster.node} --kind FILE_THIN --path ${pool}`, ADMIN)
@@ -136,7 +136,7 @@ it('an import transfers only allocated data, needs no extra quota, and does not 
     stderr: expect.stringMatching(/VM "web-example" already exists, created \d+[sm] ago/),
   })
   expect((await run('vm import web-example --source 99')).stderr).toContain('not from this source')
-  await ok('tenant quota shop --storage 1GiB', ADMIN)
+  await ok('tenant update shop --storage 1GiB', ADMIN)
 })
 
 it('an import resumes after the coordinator and agent are killed, and the partly imported VM cannot start meanwhile', async () => {

@@ -96,7 +96,7 @@ describe('an unreplicated volume with snapshots', () => {
     await keelson('volume create data --size 32MiB')
     sums.monday = await write('data', 4 * MIB, randomBytes(5 * MIB))
     await keelson('snapshot create monday --volume data')
-    await keelson('volume resize data --size 65MiB')
+    await keelson('volume update data --size 65MiB')
     sums.tuesday = await write('data', 4 * MIB, Buffer.alloc(4 * MIB))
     await keelson('snapshot create tuesday --volume data')
     sums.current = await write('data', 65 * MIB - 100, randomBytes(100))
@@ -115,21 +115,21 @@ describe('an unreplicated volume with snapshots', () => {
 
   it('cannot be moved while a process has it open, and the error names the process', async () => {
     await using _ = await open((await replicaOf('data')).devicePath, 'r')
-    const move = await cluster.keelson('volume', 'move', 'data', '--from', 'e2e')
+    const move = await cluster.keelson('volume', 'replica', 'migrate', 'data', '--node', 'e2e')
     expect(move.stderr).toContain(`is in use on e2e: open by process ${process.pid}`)
     expect(move.code).not.toBe(0)
   })
 
   it("is copied to the new VM's node when its VM is cloned", async () => {
     // These agents have no libvirt, and the VMs never start.
-    await keelson('cluster vm-engine set kubevirt')
+    await keelson('cluster settings set vm.engine=kubevirt')
 
     for (const node of ['e2e', 'second']) {
       await keelson(`node label ${node} machine.keelson.io/emulation=true`)
     }
 
     await keelson('vm create web --cpu 1 --memory 128MiB --volume data --halted')
-    await keelson('vm clone web --to copy --node second')
+    await keelson('vm clone web --name copy --node second')
     expect((await replicaOf('copy-data')).node).toBe('second')
     expect(await checksum('copy-data')).toBe(sums.current)
     await keelson('vm delete web copy')
@@ -145,13 +145,13 @@ describe('an unreplicated volume with snapshots', () => {
     expect(files.monday).toBeLessThan(6 * MIB)
     expect(files.tuesday).toBeLessThan(2 * MIB)
     expect(files.data).toBeLessThan(2 * MIB)
-    await keelson('node restore e2e')
+    await keelson('node resume e2e')
   })
 
   it.each(['monday', 'tuesday'] as const)(
     'restores its snapshot %s with the same checksum',
     async (name) => {
-      await keelson(`snapshot restore ${name} --to from-${name}`)
+      await keelson(`snapshot restore ${name} --name from-${name}`)
       expect(await checksum(`from-${name}`)).toBe(sums[name])
     },
   )
@@ -160,7 +160,10 @@ describe('an unreplicated volume with snapshots', () => {
     // Large enough that the move is still running when its target is paused.
     await keelson('volume create large --size 8GiB --node second')
     const { devicePath } = await replicaOf('large')
-    const { operation } = await keelson('volume move large --from second --to e2e --no-wait')
+    const { operation } = await keelson(
+      'volume replica migrate large --node second --to e2e --no-wait',
+    )
+
     process.kill(cluster.agent.pid, 'SIGSTOP')
 
     try {
@@ -176,7 +179,7 @@ describe('an unreplicated volume with snapshots', () => {
   })
 
   it('completes a move although both agents and the coordinator are killed', async () => {
-    const { operation } = await keelson('volume move data --from second --no-wait')
+    const { operation } = await keelson('volume replica migrate data --node second --no-wait')
     const snapshots = join(cluster.directory, 'pool-e2e', 'snapshots')
     await until('the first snapshot', async () => (await readdir(snapshots))[0])
     await Promise.all(

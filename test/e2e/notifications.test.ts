@@ -66,7 +66,7 @@ afterAll(async () => {
 it("explains why a test notification fails, without showing the target's secrets", async () => {
   await writeFile(path('password'), 'hunter2\n')
   const login = `--username keelson --password-file ${path('password')}`
-  const addresses = '--from keelson@example.com --to ops@example.com,gone@example.com'
+  const addresses = '--mail-from keelson@example.com --mail-to ops@example.com,gone@example.com'
   await keelson(`notification-target create mail --url ${receivers.smtpUrl} ${addresses} ${login}`)
 
   const failure = async (name: string) => (await run(`notification-target test ${name}`)).stderr
@@ -89,7 +89,7 @@ it('delivers a test message, and never shows a secret', async () => {
   await keelson(
     `notification-target update hook --url-file ${path('url')} --save-key ${path('key')}`,
   )
-  await keelson('notification-target update mail --to ops@example.com')
+  await keelson('notification-target update mail --mail-to ops@example.com')
   for (const name of ['hook', 'mail']) await keelson(`notification-target test ${name}`)
   const { mail, payload } = await nextMessages()
   expect(mail).toMatch(/^Subject: \[Keelson \w{8}\] Test notification\r$/m)

@@ -108,16 +108,16 @@ describe('placement explanations', () => {
     const other = HOSTS.find((host) => host !== 'sim-a-01')!
     await answer(`node taint ${other} dedicated=db:NoSchedule`)
 
-    const { whyNot } = await answer(`placement explain volume 10GiB,r2 --why-not ${other}`)
+    const { whyNot } = await answer(`volume explain 10GiB,r2 --why-not ${other}`)
     const failed = whyNot.filters.filter(({ passed }: { passed?: boolean }) => !passed)
     expect(failed).toMatchObject([{ filter: 'taint' }])
     expect(whyNot.summary).toContain('dedicated=db:NoSchedule is not tolerated')
     await answer(`node taint ${other} dedicated-`)
-    expect((await keelson('placement', 'explain', 'vm', 'web', '--why-not', 'nope')).code).toBe(7)
+    expect((await keelson('vm', 'explain', 'web', '--why-not', 'nope')).code).toBe(7)
   })
 
   it('count how many VMs fit, and the count never rises if a node or failure domain is assumed lost', async () => {
-    const { flavors } = await answer('placement capacity --vm 4cpu,16GiB,100GiB,r2')
+    const { flavors } = await answer('placement capacity show --vm 4cpu,16GiB,100GiB,r2')
     const [{ now, withDomainLoss, withNodeLoss }] = flavors
     const count = (of: { count?: string }) => Number(of.count ?? 0)
     expect(count(now)).toBeGreaterThan(0)
@@ -147,7 +147,7 @@ describe('placement guarantees', () => {
     await answer(`placement policy set --file ${path('policy.yaml')}`)
     expect((await keelson(...bound.split(' '))).code).toBe(0)
 
-    const broken = await keelson(...'placement verify --domain rack -o json'.split(' '))
+    const broken = await keelson(...'placement verify --failure-domain rack -o json'.split(' '))
     expect(broken.code).toBe(4)
 
     const checks: { holds?: boolean; domains: string[] }[] = broken.json().checks
@@ -163,7 +163,7 @@ describe('placement guarantees', () => {
     const before = await everything()
     const rack = rackOf(await hostOf('web'))
     const { results } = await answer(
-      `placement what-if fail rack=rack-${rack} then add nodes like=sim-b-01 count=2 rack=rack-d ` +
+      `placement simulate fail rack=rack-${rack} then add nodes like=sim-b-01 count=2 rack=rack-d ` +
         'then place 4cpu,16GiB,100GiB,r2 count=5',
     )
 
@@ -179,7 +179,7 @@ describe('moves', () => {
     const before = await replicasOf('trio')
     const from = before[0]!
     const to = HOSTS.find((host) => rackOf(host) === rackOf(from) && host !== from)!
-    await answer(`volume move trio --from ${from} --to ${to}`)
+    await answer(`volume replica migrate trio --node ${from} --to ${to}`)
 
     const after = await replicasOf('trio')
     expect(after.sort()).toEqual([...before.slice(1), to].sort())

@@ -60,7 +60,7 @@ it('serves the metrics history after a failover, and after a restart of all coor
   }
 
   const lastWeek = async () => {
-    const ran = await keelson('node', 'readings', name, '--since', '7d', '-o', 'json')
+    const ran = await keelson('node', 'metrics', 'show', name, '--since', '7d', '-o', 'json')
     if (ran.code !== 0) return undefined
 
     const series = ran.json().series.find((one: { name: string }) => one.name === 'load.oneMinute')

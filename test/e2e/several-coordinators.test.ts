@@ -104,7 +104,7 @@ it('serves reads without a leader only with --last-known', async () => {
   expect(written.code).toBe(9)
 
   // A stale answer could lead an administrator to power off a node that is needed.
-  expect((await keelson('node', 'can-reboot', 'n1', '--last-known')).code).toBe(9)
+  expect((await keelson('node', 'maintenance', 'verify', 'n1', '--last-known')).code).toBe(9)
   etcd.signal('SIGCONT')
   await until('a leader', async () =>
     (await keelson('class', 'create', 'more', '--replicas', '1')).code === 0 ? true : undefined,

@@ -42,7 +42,7 @@ it("shows a node's BMC once the fencer daemon that controls it has connected", a
   await untilMetric(`node_online{node="${NODE}"} 1`)
 
   const readUuid = async (): Promise<string | undefined> => {
-    const { stdout } = await keelson(`node hardware ${NODE} --section system -o json`)
+    const { stdout } = await keelson(`node hardware show ${NODE} --section system -o json`)
     return /"uuid": *"(.*?)"/.exec(stdout)?.[1]
   }
 

@@ -45,7 +45,7 @@ async function environment() {
 }
 
 async function adopt(...args: readonly string[]) {
-  const all = ['cluster', 'adopt', '--kubeconfig', kubernetes.kubeconfig, ...args]
+  const all = ['cluster', 'import', '--kubeconfig', kubernetes.kubeconfig, ...args]
   return execute(KEELSON, all, await environment())
 }
 
@@ -58,7 +58,7 @@ it("lists Cozystack's resources, and writes the files that take over its tenants
   expect(told.stdout).toMatch(/^VMDisk +tenant-root +web +copy +unknown size, no volume yet/m)
 
   const directory = join(kubernetes.directory, 'switch-over')
-  expect((await adopt('--to', directory)).code).toBe(0)
+  expect((await adopt('--output-dir', directory)).code).toBe(0)
   expect(await readFile(join(directory, 'tenants.yaml'), 'utf8')).toContain('kind: Tenant')
 
   const suspended = async (file: string) => {

@@ -199,7 +199,7 @@ it("issues a new tenant's kubeconfig, which works only in its namespace and unti
   const { directory, kubectl, server } = driver.kubernetes
   await cli('tenant create fresh --memory 1GiB')
 
-  const issued = await cli(`tenant kubeconfig fresh --api-server ${server}`)
+  const issued = await cli(`tenant kubeconfig create fresh --api-server ${server}`)
   expect(issued.code, issued.stderr).toBe(0)
 
   const file = join(directory, 'fresh.conf')
@@ -264,7 +264,7 @@ it('creates an app from the CLI, waits for it, shows its credentials, changes an
   expect(created.code, created.stdout + created.stderr).toBe(0)
   expect(created.json().app.status.phase).toBe('APP_PHASE_READY')
 
-  const { stdout } = await cli(`app credentials ${app}`)
+  const { stdout } = await cli(`app credentials show ${app}`)
   expect(stdout).toContain('.tenant-bank.svc:4222')
   expect(stdout).toMatch(/ann:? +\w{20}/)
 
@@ -272,7 +272,7 @@ it('creates an app from the CLI, waits for it, shows its credentials, changes an
     code: 0,
   })
 
-  const { secrets } = (await cli(`app credentials ${app} -o json`)).json()
+  const { secrets } = (await cli(`app credentials show ${app} -o json`)).json()
   expect(Object.values(secrets)).toEqual([{ bob: expect.stringMatching(/^\w{20}$/) }])
 
   expect((await cli(`app delete ${app} --dry-run`)).stdout).toContain('would be deleted')

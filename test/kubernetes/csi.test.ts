@@ -300,11 +300,11 @@ it('answers a repeated snapshot, restore or clone, but not for another source', 
 it('does not delete a volume with deletion protection', async () => {
   const controller = callerOf('controller.sock')
   await cluster.keelson('volume', 'create', 'kept', '--size', '4MiB')
-  await cluster.keelson('volume', 'protect', 'kept')
+  await cluster.keelson('volume', 'protection', 'enable', 'kept')
   await expect(controller.call('deleteVolume', { volumeId: 'kept' })).rejects.toThrow(
     /FAILED_PRECONDITION.*has deletion protection/,
   )
-  await cluster.keelson('volume', 'unprotect', 'kept')
+  await cluster.keelson('volume', 'protection', 'disable', 'kept')
   await controller.call('deleteVolume', { volumeId: 'kept' })
   controller.close()
 })

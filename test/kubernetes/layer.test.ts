@@ -233,7 +233,7 @@ it('evicts the pods of a drained node, and admits new pods after its return', as
   const isClosed = ['get', 'node', NODE, '--output', 'jsonpath={.spec.unschedulable}']
   expect(await kubernetes.kubectl(...isClosed)).toBe('true')
   await drained
-  expect(await cluster.keelson('node', 'restore', cluster.node)).toMatchObject({ code: 0 })
+  expect(await cluster.keelson('node', 'resume', cluster.node)).toMatchObject({ code: 0 })
   await shows(/^$/, ...isClosed)
 })
 

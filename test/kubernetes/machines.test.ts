@@ -261,7 +261,7 @@ it("shows KubeVirt's refusals and a paused guest in the VMInstance", async () =>
   await shows(/^Running$/, ...statusOf('picky', 'phase'))
 
   const record = await kubectl(...statusOf('picky', 'machine'))
-  expect((await keelson('vm', 'move', record)).stderr).toMatch(/refuses the migration: Cannot/)
+  expect((await keelson('vm', 'migrate', record)).stderr).toMatch(/refuses the migration: Cannot/)
   await applied('VMInstance', 'picky', { instanceType: 'u1.nano' })
   await shows(/refuses the change.*"status":"True"/, ...statusOf('picky', READY))
   await stopAndStart('vm-instance-picky', record)
@@ -369,8 +369,8 @@ it("runs VMs that were created through Keelson's own API", async () => {
   const file = join(driver.keelson.directory, 'plain.yaml')
   await writeFile(file, stdout.replace(/(evictionPolicy: ).*/, '$1EVICTION_POLICY_RESTART'))
   expect(await keelson('apply', '-f', file)).toMatchObject({ code: 0 })
-  expect((await keelson('vm', 'move', 'plain')).stderr).toMatch(/cannot be migrated live/)
-  expect(await keelson('vm', 'move', 'plain', '--allow-restart')).toMatchObject({ code: 0 })
+  expect((await keelson('vm', 'migrate', 'plain')).stderr).toMatch(/cannot be migrated live/)
+  expect(await keelson('vm', 'migrate', 'plain', '--allow-restart')).toMatchObject({ code: 0 })
   expect(await running()).not.toBe(host)
   await stopAndStart('test--plain', 'plain')
   expect(await keelson('vm', 'delete', 'plain')).toMatchObject({ code: 0 })
@@ -379,8 +379,10 @@ it("runs VMs that were created through Keelson's own API", async () => {
 })
 
 it("a VM created while the cluster's VM engine was libvirt stays on libvirt after the setting switches to KubeVirt", async () => {
-  const engine = async (...args: string[]) =>
-    (await keelson('cluster', 'vm-engine', ...args, '-o', 'json')).json().status
+  async function setEngine(engine: string) {
+    await keelson('cluster', 'settings', 'set', `vm.engine=${engine}`)
+    return (await keelson('cluster', 'vm-engine', 'show', '-o', 'json')).json().status
+  }
 
   const runsOn = () =>
     until('the VM to run', async () => {
@@ -388,10 +390,10 @@ it("a VM created while the cluster's VM engine was libvirt stays on libvirt afte
       return status.phase.endsWith('RUNNING') ? status.engine.name : undefined
     })
 
-  expect(await engine('set', 'libvirt')).toMatchObject({ kubevirtInstalled: true })
+  expect(await setEngine('libvirt')).toMatchObject({ kubevirtInstalled: true })
   await keelson('vm', 'create', 'native', '--cpu', '1', '--memory', '1GiB', '--node', HOSTS[0]!)
   expect(await runsOn()).toBe('libvirt')
-  expect(await engine('set', 'auto')).toMatchObject({ engine: 'KubeVirt' })
+  expect(await setEngine('auto')).toMatchObject({ engine: 'KubeVirt' })
 
   for (const verb of ['stop', 'start']) {
     expect(await keelson('vm', verb, 'native')).toMatchObject({ code: 0 })
@@ -426,7 +428,7 @@ it('attaches VMs to Keelson networks, and labels the nodes where another OVN run
   })
   await shows(/^wired +Running /m, 'get', 'vminstances', ...IN)
 
-  const [port] = (await keelson('network', 'ports', 'shop-lan', '-o', 'json')).json().ports
+  const [port] = (await keelson('network', 'port', 'list', 'shop-lan', '-o', 'json')).json().ports
   const nad = ['get', 'net-attach-def', 'vm-instance-wired-shop-lan', ...IN]
   const { args, bridge } = JSON.parse(await kubectl(...nad, '-o', 'jsonpath={.spec.config}'))
   expect({ args, bridge }).toEqual({ args: { cni: { ovnPort: port.id } }, bridge: 'br-keelson' })
@@ -484,7 +486,7 @@ it('migrates VMs off a drained node, even with a pending restart', async () => {
   const other = await shows(new RegExp(`^(?!${host}$)sim-`), ...place)
   const instance = ['get', 'virtualmachineinstances', 'vm-instance-web', ...IN]
   expect(await kubectl(...instance, '-o', 'jsonpath={.status.nodeName}')).toBe(other)
-  expect(await keelson('node', 'restore', host)).toMatchObject({ code: 0 })
+  expect(await keelson('node', 'resume', host)).toMatchObject({ code: 0 })
   await kubectl('delete', 'pod', 'launcher', ...IN)
 
   // What KubeVirt says of a machine whose node is drained by kubectl.

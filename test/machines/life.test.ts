@@ -112,7 +112,7 @@ it('serves the display on the new node as soon as it tells a viewer of a live mi
   void view().catch((error) => seen.push(String(error)))
   await expect.poll(() => seen).toHaveLength(1)
 
-  await cluster.ask('vm move web')
+  await cluster.ask('vm migrate web')
   await expect.poll(() => seen).toHaveLength(2)
   expect(seen).toEqual(['RFB 003.008\n', 'RFB 003.008\n'])
 })

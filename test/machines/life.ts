@@ -60,7 +60,7 @@ export async function liveItsLife(
   assert.equal(restarted.node, first.node)
   assert.ok(restarted.startedAt > first.startedAt, 'another guest runs after a restart')
 
-  await ask(`vm move ${name}`)
+  await ask(`vm migrate ${name}`)
 
   const moved = await running()
   assert.notEqual(moved.node, first.node)

@@ -93,7 +93,16 @@ it('"vm vnc" serves the display on a private socket, and starting a second "vm v
 
 it('takes a screenshot, and ends the console session when the VM stops', async () => {
   const file = join(cluster.directory, 'web.png')
-  const taken = await cluster.keelson('vm', 'screen', 'web', '--file', file, '-o', 'json')
+  const taken = await cluster.keelson(
+    'vm',
+    'screenshot',
+    'web',
+    '--output-file',
+    file,
+    '-o',
+    'json',
+  )
+
   expect(taken.stderr).toBe('')
   expect(Number(taken.json().sizeBytes)).toBeGreaterThan(1_000)
 
@@ -103,7 +112,7 @@ it('takes a screenshot, and ends the console session when the VM stops', async (
   await expect.poll(shown).toMatch(/VM web has stopped\..*ended with 0/s)
 
   // The serial port closes before the node has reported the VM as stopped.
-  const refusal = async () => (await cluster.keelson('vm', 'screen', 'web')).stderr
+  const refusal = async () => (await cluster.keelson('vm', 'screenshot', 'web')).stderr
   await expect.poll(refusal).toContain('the console is available only while it is running')
 })
 

@@ -139,7 +139,7 @@ it('empties a pool by migrating a read-only disk, the TPM state and an unused vo
   const firmware = disks.at(-1).volume
   await ask(`volume migrate ${firmware} --pool main`)
 
-  const { volumes } = await ask('pool migrate main --to other')
+  const { volumes } = await ask('pool migrate main --pool other')
   expect(volumes).toEqual(expect.arrayContaining(['data', 'idle', firmware]))
   await ask('pool delete e2e/main')
   for (const name of ['data', 'idle']) expect(readVolume(name).equals(DATA), name).toBe(true)
@@ -152,7 +152,7 @@ it('a migrated volume can be resized, snapshotted and booted from, and its name 
     cluster.libvirt.virsh('dumpxml', domain).match(/<address type='pci'.*|dev='vd.'|<serial>.*/g)
 
   const before = addresses()
-  await ask('volume resize root --size 20MiB')
+  await ask('volume update root --size 20MiB')
   await ask('vm stop web --force')
   await ask('snapshot create saved --volume root')
   await ask('snapshot rollback saved')

@@ -135,7 +135,9 @@ describe('the update command', () => {
 
     const before = await specs()
 
-    expect(await cluster.ok('class limit slow --bandwidth none')).toMatch(/each VM disk 500 IOPS$/m)
+    expect(await cluster.ok('class update slow --bandwidth none')).toMatch(
+      /each VM disk 500 IOPS$/m,
+    )
     await cluster.ok(
       'vm update legacy --guest-os generic --disk-bus root=virtio --interface eth0,model=virtio,limit=none',
     )
@@ -155,9 +157,9 @@ virtualMachine:
 
   it("gives a VM from a manifest the cluster's CPU model, and the manifest still matches afterwards", async () => {
     const manifest = `virtualMachine: {meta: {name: preset}, spec: {${COMPUTE}}}`
-    await cluster.ok('cluster vm-defaults set --cpu-model host-passthrough')
+    await cluster.ok('cluster settings set vm.cpu-model=host-passthrough')
     await cluster.ok('apply', manifest)
-    await cluster.ok('cluster vm-defaults set --cpu-model host-model')
+    await cluster.ok('cluster settings set vm.cpu-model=host-model')
     expect(await cluster.ok('apply', manifest)).toContain('is as it should be')
     expect((await cluster.show('vm', 'preset')).spec.compute.cpuModel).toBe('host-passthrough')
   })
@@ -182,8 +184,8 @@ virtualMachine:
 
   it('can clear the list fields of routers and security groups', async () => {
     await cluster.ok(`vm create web ${SMALL} --network lan`)
-    await cluster.ok('router create edge --network lan --exit public --floating web')
-    await cluster.ok('router update edge --network none --floating none')
+    await cluster.ok('router create edge --network lan --external-network public --floating-ip web')
+    await cluster.ok('router update edge --network none --floating-ip none')
     expect((await cluster.show('router', 'edge')).spec).toEqual({ exit: { network: 'public' } })
     await cluster.ok('security-group create both --select a=b --in tcp:1 --out tcp:2')
     await cluster.ok('security-group update both --in none')

@@ -17,7 +17,7 @@ beforeAll(async () => {
   await source.ok('apply --dry-run', MANIFEST)
   expect(await source.ok('export pool vm network -o name')).toBe('')
   await source.ok('apply', MANIFEST)
-  await source.ok('volume clone data --to copy')
+  await source.ok('volume clone data --name copy')
 })
 afterAll(() => source?.[Symbol.asyncDispose]())
 

@@ -179,7 +179,7 @@ it('warns about user data that does not create the login user', async ({ onTestF
 })
 
 it('creates a KubeVirt VM from a catalog image, without the guest agent', async () => {
-  await cluster.ok('cluster vm-engine set kubevirt')
+  await cluster.ok('cluster settings set vm.engine=kubevirt')
   await cluster.ok('vm create pod --image debian-13 --halted')
 
   const { cloudInit } = await specOf('pod')

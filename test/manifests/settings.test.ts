@@ -83,11 +83,13 @@ it('applying exported settings restores every value after a reset, also values t
   expect(await cluster.run('diff', manifest)).toMatchObject({ code: 10 })
   await cluster.ok('apply', `${manifest}---\nsettings: { network.transit-encryption: true }`)
   expect(await exported()).toEqual({ ...values, 'network.transit-encryption': 'on' })
-  expect(await cluster.ok('cluster replication show')).toContain('are not replaced')
+  expect(await cluster.ok('cluster settings show replication.heal')).toMatch(
+    /^replication.heal +off /m,
+  )
 })
 
 it('lets a viewer compare settings but not change them', async () => {
-  await cluster.ok('cluster replication set --heal-after 2h')
+  await cluster.ok('cluster settings set replication.heal-after=2h')
   const { token } = JSON.parse(
     await cluster.ok('cluster token create --user ada --role viewer -o json'),
   )

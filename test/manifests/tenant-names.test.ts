@@ -67,7 +67,7 @@ it('two tenants can create resources of the same names with the CLI, one with it
     'snapshot create daily --volume data',
     'vm create web --cpu 1 --memory 1GiB --volume data --network lan',
     'vm label web tier=front',
-    'volume resize data --size 2GiB',
+    'volume update data --size 2GiB',
   ]) {
     expect(await cluster.ok(line, undefined, token)).not.toContain('shop/')
     await cluster.ok(`${line} --tenant bank`)
@@ -83,7 +83,7 @@ it('two tenants can create resources of the same names with the CLI, one with it
     })
   }
 
-  expect(await cluster.ok('placement explain vm shop/web')).toContain('sim-a-01')
+  expect(await cluster.ok('vm explain shop/web')).toContain('sim-a-01')
 })
 
 it("creates the resources of a manifest that names no tenant in the caller's own tenant", async () => {

@@ -43,8 +43,8 @@ it('snapshots, rolls back and clones a running VM', async () => {
   expect(await ok('vm rollback web fresh --restart --dry-run')).toContain('would be rolled back')
   await ok('vm rollback web fresh --restart')
   expect((await cluster.show('volume', 'web-data')).status.contentUid).toBeDefined()
-  expect(await ok('vm clone web --to live --start')).toMatch(/live .*Running/)
-  expect(await ok('vm clone --snapshot fresh --to old')).toMatch(/old .*Stopped/)
+  expect(await ok('vm clone web --name live --start')).toMatch(/live .*Running/)
+  expect(await ok('vm clone --snapshot fresh --name old')).toMatch(/old .*Stopped/)
   expect(await ok('vm snapshot list --vm old -o name')).toBe('')
   expect(await ok('vm snapshot delete fresh')).toBe('vm-snapshot/fresh deleted\n')
 })
@@ -56,7 +56,7 @@ it.each([
   const { ok, run } = cluster
   const deleteCode = async (): Promise<number> => (await run(`${noun} delete db --dry-run`)).code
   await ok(`${noun} create db ${flags}`)
-  await ok(`${noun} protect db`)
+  await ok(`${noun} protection enable db`)
   expect(await ok(`${noun} show db`)).toMatch(/Protection: +deletion/)
   expect((await run(`${noun} delete db`)).stderr).toContain(`keelson ${noun} protection disable db`)
 
@@ -67,6 +67,6 @@ it.each([
     expect(await deleteCode()).toBe(enabled ? 6 : 0)
   }
 
-  await ok(`${noun} unprotect db`)
+  await ok(`${noun} protection disable db`)
   expect(await deleteCode()).toBe(0)
 })

@@ -34,6 +34,6 @@ it("the how-to's configuration applies as printed, and a destroy already fails i
   expect((await cluster.show('vm', 'db')).status.phase).toContain('RUNNING')
 
   expect(await tofu.refused('plan -destroy')).toMatch(/Cannot delete volume .*protect/)
-  await cluster.ok('volume unprotect data')
+  await cluster.ok('volume protection disable data')
   await tofu.ok('destroy')
 })

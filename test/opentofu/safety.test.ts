@@ -46,9 +46,9 @@ it('replaces a volume only for a new name or on request', async () => {
 
   await write(resource('volume', 'db', 'size_bytes = "1GiB"', 'replicas = 1'))
   await tofu.ok('taint keelson_volume.it')
-  await cluster.ok('volume protect db')
+  await cluster.ok('volume protection enable db')
   expect(await tofu.refused('apply')).toContain('protect')
-  await cluster.ok('volume unprotect db')
+  await cluster.ok('volume protection disable db')
   await tofu.ok('apply')
   expect((await cluster.show('volume', 'db')).spec.replicas).toBe(1)
 })
@@ -75,7 +75,7 @@ it('OpenTofu does not replace a VM that is migrated, imported, and then given a 
   await tofu.ok('apply')
 
   const { meta, status } = await cluster.show('vm', 'app')
-  await cluster.ok('vm move app')
+  await cluster.ok('vm migrate app')
   expect((await cluster.show('vm', 'app')).status.node).not.toBe(status.node)
   await tofu.expectNoChanges()
 

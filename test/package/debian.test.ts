@@ -101,7 +101,7 @@ it('installs the agent on a node with the packaged CLI, and lets the agent packa
   const shown = await host.ok('ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub')
   const login = `--identity-file key --host-key ${shown.split(' ')[1]}`
   const server = '--coordinator 127.0.0.1:7443'
-  const enrolled = `${keelson} node enroll ssh://root@127.0.0.1 --name n2 ${server} ${login}`
+  const enrolled = `${keelson} node add ssh://root@127.0.0.1 --agent-only --name n2 ${server} ${login}`
   expect(await host.ok(enrolled)).toMatch(/^n2 +Online/m)
   await host.ok('dpkg -i keelson-agent_*.deb')
   expect(await host.ok(`systemctl is-active keelson-agent; ${untilOnline}`)).toBe('active')

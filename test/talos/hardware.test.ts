@@ -75,7 +75,7 @@ function isNamed(path: string, { meta }: HardwareSection): boolean {
 describe('the hardware report from Talos', () => {
   it("matches the agent's report, except for the gaps that it declares", async () => {
     const { code, stdout, stderr } = await keelson(
-      'talos hardware --talosconfig talosconfig -o json',
+      'talos hardware show --talosconfig talosconfig -o json',
     )
 
     expect({ code, stderr }).toEqual({ code: 0, stderr: '' })
@@ -104,7 +104,7 @@ describe('the hardware report from Talos', () => {
   })
 })
 
-describe('the "talos hardware" command', () => {
+describe('the "talos hardware show" command', () => {
   it.each([
     ['v1.10.9', ['BootIDs', 'LoadedKernelModules']],
     ['v1.11.6', ['BootIDs']],
@@ -112,20 +112,20 @@ describe('the "talos hardware" command', () => {
     ['v1.14.0', []],
   ])('with Talos %s reports gaps for %j', async (version, types) => {
     host.nodes[0]!.version = version
-    const { code, stdout } = await keelson('talos hardware --talosconfig talosconfig -o json')
+    const { code, stdout } = await keelson('talos hardware show --talosconfig talosconfig -o json')
     expect(code).toBe(0)
     expect(stdout.match(/(?<=does not list )\w+/g)?.sort() ?? []).toEqual(types)
   })
 
   it('names the required role if the client lacks it', async () => {
     host.role = 'os:etcd:backup'
-    const { code, stderr } = await keelson('talos hardware --talosconfig talosconfig')
+    const { code, stderr } = await keelson('talos hardware show --talosconfig talosconfig')
     expect([code, stderr]).toEqual([8, expect.stringContaining('needs the role os:reader')])
   })
 
   it('reports a node that the endpoint cannot reach', async () => {
     const { code, stderr } = await keelson(
-      'talos hardware --talosconfig talosconfig --node 10.9.9.9',
+      'talos hardware show --talosconfig talosconfig --node 10.9.9.9',
     )
 
     expect(code).toBe(9)
@@ -136,7 +136,7 @@ describe('the "talos hardware" command', () => {
     using other = await startFakeTalos(host.nodes)
     const config = other.talosconfig.replace(other.address, host.address)
     writeFileSync(join(directory, 'other'), config)
-    const { code, stderr } = await keelson('talos hardware --talosconfig other')
+    const { code, stderr } = await keelson('talos hardware show --talosconfig other')
     expect({ code, stderr }).toMatchObject({ code: 8, stderr: expect.stringMatching(/^error: /) })
   })
 })

@@ -74,7 +74,7 @@ function describeError(error: Error): string {
   return `${original.code}: ${errorChain(original)}`
 }
 
-/** The usage of each disk in the JSON output of `talos hardware`. */
+/** The usage of each disk in the JSON output of `talos hardware show`. */
 export function diskUsages(report: unknown): Record<string, string | undefined> {
   const { sections } = hardwareInventoryCodec.read(HardwareInventory.fromJSON(report), 'talos')
   const { disks } = sections.find(({ name }) => name === 'disks')!.facts as DiskFacts

@@ -96,7 +96,10 @@ describe.skipIf(lacksParts('the real Talos API', ...TALOS_PARTS))('real Talos', 
   })
 
   it('reports its hardware to a client with the reader role, and does not offer the system disk', async () => {
-    const report = JSON.parse(await keelson.ok('talos hardware --talosconfig os:reader -o json'))
+    const report = JSON.parse(
+      await keelson.ok('talos hardware show --talosconfig os:reader -o json'),
+    )
+
     expect(report.node).toBe('guest')
     expect(diskUsages(report)).toEqual({ vda: 'OS', vdb: undefined })
   })

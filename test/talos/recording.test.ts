@@ -34,6 +34,6 @@ it("the fake Talos API supports every field of a real node's recorded resources,
   const node = createFakeNode(GUEST_ADDRESS, { ...GUEST, hardware: { resources, sysroot } })
   using talos = await startFakeTalos([node])
   await using keelson = await createWorkstation(talos.talosconfig)
-  const report = JSON.parse(await keelson.ok('talos hardware -o json'))
+  const report = JSON.parse(await keelson.ok('talos hardware show -o json'))
   expect(diskUsages(report)).toEqual({ vda: 'OS', vdb: undefined })
 })

@@ -9,7 +9,7 @@ const DEFAULT = '376567988ad370138ad8b2698212367b8edcb69b5fd68c80be1f2ec7d603b4b
 const DRBD = 'e048aaf4461ff9f9576c9a42f760f2fef566559bd4933f322853ac291e46f238'
 const ADDRESSES = ['192.0.2.1', '192.0.2.2', '192.0.2.3']
 const APPLY = 'talos apply --kind LVM_THIN --replicated --yes'
-const UPGRADE = 'talos upgrade --to v1.14.0 --yes'
+const UPGRADE = 'talos upgrade --talos-version v1.14.0 --yes'
 const IMAGE = `factory.talos.dev/metal-installer/${DRBD}:v1.14.0`
 const UPGRADED = { version: 'v1.14.0', extensions: ['drbd'], schematic: DRBD }
 
@@ -33,7 +33,9 @@ afterEach(async () => {
 
 it('adds DRBD to stock Talos nodes one at a time, and changes nothing when repeated', async () => {
   for (const node of talos.nodes) Object.assign(node, { extensions: [], schematic: undefined })
-  expect(await keelson.ok('talos schematic --kind LVM_THIN --replicated -o name')).toBe(`${DRBD}\n`)
+  expect(await keelson.ok('talos schematic render --kind LVM_THIN --replicated -o name')).toBe(
+    `${DRBD}\n`,
+  )
 
   for (const command of [`${UPGRADE} --schematic ${DRBD}`, APPLY]) {
     const { length } = talos.log
@@ -74,7 +76,7 @@ it.each<[string, Partial<FakeNode>, string]>([
   [UPGRADE, { schematic: 'a'.repeat(64) }, '192.0.2.3: error pulling image'],
   [`${UPGRADE} --schematic ${DEFAULT}`, {}, "lacks the node's extension drbd"],
   ['talos upgrade --image ghcr.io/siderolabs/installer:v1.13.9', {}, "lacks the node's extension"],
-  ['talos upgrade --to v1.15.0', {}, 'use 1.10 to 1.14'],
+  ['talos upgrade --talos-version v1.15.0', {}, 'use 1.10 to 1.14'],
 ])('%s changes no node if the last node has the fault %j', async (command, fault, message) => {
   Object.assign(talos.nodes[2]!, fault)
   const { code, stderr } = await keelson.run(command)

@@ -39,7 +39,7 @@ beforeAll(async () => {
 afterAll(() => stack.disposeAsync())
 
 it.each([
-  ['v1.10.9', '--kind FILE,FILE_THIN,LVM --coordinator'],
+  ['v1.10.9', '--kind FILE,FILE_THIN,LVM --with-coordinator'],
   ['v1.11.6', '--kind ZFS,ZFS_THIN --replicated --bundle distro-full'],
   ['v1.12.6', '--kind LVM_THIN --replicated --bundle paas-full'],
 ])(
@@ -47,7 +47,7 @@ it.each([
   async (version, flags) => {
     await writeFile(
       keelson.path('patch.yaml'),
-      await keelson.ok(`talos patch ${flags} --talos-version ${version}`),
+      await keelson.ok(`talos patch render ${flags} --talos-version ${version}`),
     )
     await talosctl(
       `${GENERATE} --with-docs=false --with-examples=false --talos-version ${version} --config-patch @patch.yaml`,
@@ -72,7 +72,7 @@ it.each([
 
 it('patching a machine configuration with talosctl gives the same result as "keelson talos apply"', async () => {
   const flags = '--kind LVM_THIN,ZFS --replicated --bundle paas-full'
-  const { machine } = JSON.parse(await keelson.ok(`talos patch ${flags} -o json`))
+  const { machine } = JSON.parse(await keelson.ok(`talos patch render ${flags} -o json`))
   await writeFile(keelson.path('patch.yaml'), JSON.stringify({ machine }))
   await talosctl(GENERATE)
 

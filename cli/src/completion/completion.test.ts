@@ -82,7 +82,7 @@ describe('shell completion', () => {
     ['volume list --where=spec.replicas', ['--where=spec.replicas=']],
     ['volume list --where = spec.replicas', ['spec.replicas=']],
     ['completion z', ['zsh']],
-    ['node hardware n1 --section disks,n', ['disks,numa', 'disks,nics']],
+    ['node hardware show n1 --section disks,n', ['disks,numa', 'disks,nics']],
     ['nonsense x', []],
     ['volume nonsense', []],
     ['volume show data more', []],
@@ -124,7 +124,7 @@ describe('shell completion', () => {
   })
 
   it('offers files where a path is expected', async () => {
-    expect(await complete('cluster', 'backup', '')).toEqual([':files'])
+    expect(await complete('cluster', 'backup', 'create', '')).toEqual([':files'])
     expect(await complete('volume', 'list', '--ca', '/et')).toEqual([':files'])
   })
 

@@ -16,9 +16,9 @@ it.each([
   ['bridge create a', 'spec.bonds[0].lacp: x', '--lacp: x'],
   ['bridge create a', 'spec.access_vlans: x', '--port: x'],
   ['network create a', 'spec: a token of "shop" may not', 'a token of "shop" may not'],
-  ['placement what-if fail a', 'steps[0]: node "a" not found', 'step 1: node "a" not found'],
-  ['placement what-if', 'steps[2].add_nodes.count: 5000 hosts', 'step 3: 5000 hosts'],
-  ['placement capacity', 'flavors[1].demand.rules.nodes[0]: x', 'flavor 2: x'],
+  ['placement simulate fail a', 'steps[0]: node "a" not found', 'step 1: node "a" not found'],
+  ['placement simulate', 'steps[2].add_nodes.count: 5000 hosts', 'step 3: 5000 hosts'],
+  ['placement capacity show', 'flavors[1].demand.rules.nodes[0]: x', 'flavor 2: x'],
   ['volume show a', 'volume "a" does not exist', 'volume "a" does not exist'],
 ])(
   'for the command "%s", any API field path in the error "%s" is translated into command-line terms',

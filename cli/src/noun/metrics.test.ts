@@ -25,10 +25,10 @@ beforeAll(async () => {
 afterAll(() => cluster.close())
 
 it.each([
-  ['volume readings data --since 7d', { kind: 'volume', name: 'data', periodSeconds: 604_800 }],
-  ['pool readings n1/fast', { kind: 'pool', name: 'n1/fast', periodSeconds: 3_600 }],
-  ['vm readings web --filter cpu', { kind: 'vm', name: 'web', nameFilter: 'cpu' }],
-  ['node readings n1', { kind: 'node', name: 'n1' }],
+  ['volume metrics show data --since 7d', { kind: 'volume', name: 'data', periodSeconds: 604_800 }],
+  ['pool metrics show n1/fast', { kind: 'pool', name: 'n1/fast', periodSeconds: 3_600 }],
+  ['vm metrics show web --filter cpu', { kind: 'vm', name: 'web', nameFilter: 'cpu' }],
+  ['node metrics show n1', { kind: 'node', name: 'n1' }],
 ])('the command "%s" requests the metrics of the named resource', async (line, expectedRequest) => {
   const { code, stderr } = await cluster.run(line, { clock })
   expect([code, stderr]).toEqual([0, ''])
@@ -36,7 +36,7 @@ it.each([
 })
 
 it('a sparkline fits a week of samples into one terminal line, keeping gaps and peaks', async () => {
-  const { stdout } = await cluster.run('volume readings data --since 7d', { clock })
+  const { stdout } = await cluster.run('volume metrics show data --since 7d', { clock })
   const [, row = ''] = stdout.split('\n')
   expect(row).toMatch(/^allocatedBytes +1GiB +1GiB +100GiB +·+█+·+▁·*$/)
   expect(row.split(' ').at(-1)?.length).toBe(96)

@@ -15,7 +15,7 @@ describe.each([
   ['bridge update a --port e0', 'bridges', 'Bridge', { ports: ['e1'] }],
   ['network update a --share', 'networks', 'Network', { isolatePorts: true }],
   ['router update a --network lan', 'routers', 'Router', { networks: ['wan'] }],
-  ['tenant quota a --machines 2', 'tenants', 'Tenant', { maxPriority: 1 }],
+  ['tenant update a --vms 2', 'tenants', 'Tenant', { maxPriority: 1 }],
   ['backup-target update a --bandwidth 0', 'backupTargets', 'BackupTarget', { readOnly: true }],
 ] as const)('"%s" after a resource version conflict', (line, service, resource, otherSpec) => {
   const { item, message } = contractOf(resource)

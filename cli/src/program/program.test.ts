@@ -39,7 +39,7 @@ describe('the help text', () => {
   })
 
   it.each([
-    ['vm move', 'keelson vm migrate [options]'],
+    ['vm migrate', 'keelson vm migrate [options]'],
     ['vm ls', 'keelson vm list [options]'],
     ['vm create', '--anti-affinity <'],
     ['image show', 'show an image'],

@@ -281,10 +281,10 @@ describe.skipIf(isSkipped)('KubeVirt and CDI', () => {
 
   it('migrates a VM with a hotplugged disk when its node enters maintenance mode', async () => {
     await migrates('node-1', () =>
-      keelson('node', 'drain', 'node-2', '--keep-replicas', '--timeout=15m'),
+      keelson('node', 'maintenance', 'enable', 'node-2', '--timeout=15m'),
     )
     await writeAndVerify('drained')
-    await keelson('node', 'restore', 'node-2', '--leave-vms')
+    await keelson('node', 'resume', 'node-2', '--leave-vms')
   })
 
   it('reports a guest that an I/O error has paused', async () => {
@@ -309,7 +309,7 @@ describe.skipIf(isSkipped)('KubeVirt and CDI', () => {
     const key = join(platform.node.directory, 'backups.key')
     await keelson('backup-target', 'create', 'nas', '--location=/simulated', `--save-key=${key}`)
     await keelson('backup', 'create', 'monday', '--vm', (await get(WEB)).status.machine)
-    await keelson('backup', 'restore', 'monday', '--disk=root', '--to=old-root')
+    await keelson('backup', 'restore', 'monday', '--disk=root', '--name=old-root')
     await order('VMDisk', 'restored', {
       storage: '128Mi',
       source: { volume: { name: 'old-root' } },

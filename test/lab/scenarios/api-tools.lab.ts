@@ -66,7 +66,7 @@ it('ansible-inventory reads VMs of the same name in two tenants', async () => {
       exit: {network: out, floatingAddresses: [{virtualMachine: web, address: 192.0.2.9}]}`,
   )
 
-  const script = `#!/bin/sh\nexec '${join(ROOT, 'keelson')}' vm inventory\n`
+  const script = `#!/bin/sh\nexec '${join(ROOT, 'keelson')}' vm inventory export\n`
   await writeFile(join(directory, 'inventory'), script, { mode: 0o755 })
 
   const env = { KEELSON_CONFIG: cluster.config, ANSIBLE_HOME: directory }

@@ -118,13 +118,13 @@ it.each(PLAIN_POOLS)('snapshots, clones, rolls back and resizes a %s volume', as
   const volume = `${pool}-gpt`
   await keelson(`snapshot create ${pool}-before --volume ${volume}`)
   await write(volume, 'pv')
-  await keelson(`volume clone ${volume} --to ${pool}-clone`)
+  await keelson(`volume clone ${volume} --name ${pool}-clone`)
   contents.set(`${pool}-clone`, 'pv')
 
   // A busy emulated node does not report in time whether the volume is in use.
   await expect.poll(() => keelson(`snapshot rollback ${pool}-before`)).toBeDefined()
   contents.set(volume, 'gpt')
-  await keelson(`volume resize ${pool}-pv --size 16MiB`)
+  await keelson(`volume update ${pool}-pv --size 16MiB`)
   await n1.ok(`cmp -i 8M:0 -n 8M ${DEVICES}/${pool}-pv /dev/zero`)
   await expectContents()
 })
@@ -153,7 +153,7 @@ it.each(PLAIN_POOLS)(
   'adds a disk to an older %s pool after autoactivation was turned off',
   async (pool) => {
     const device = await n1.ok(`basename $(realpath ${n1.disk(`${pool}2`)})`)
-    await keelson(`disk adopt n1/${device} --pool ${pool}`)
+    await keelson(`disk add n1/${device} --pool ${pool}`)
     await expect
       .poll(
         async () => Number((await keelson(`pool show n1/${pool}`)).storagePool.status.totalBytes),

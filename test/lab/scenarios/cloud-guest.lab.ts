@@ -109,7 +109,7 @@ it('rolls back both disks and the UEFI variables', async () => {
 
 it('gives a clone the same data and a new identity', async () => {
   await write('four')
-  await node.ask('vm clone web --to copy --start --tenant shop --timeout 15m')
+  await node.ask('vm clone web --name copy --start --tenant shop --timeout 15m')
   await node.ask(
     `router update edge --tenant shop --floating-ip web=${WEB} --floating-ip copy=${CLONE}`,
   )

@@ -57,7 +57,7 @@ it('a guest keeps running through a live migration, and its display reconnects',
 
   const source = await untilPhase(ask, 'web', 'RUNNING')
   const first = await canvas.elementHandle()
-  await ask('vm move web --timeout 15m')
+  await ask('vm migrate web --timeout 15m')
 
   const target = await untilPhase(ask, 'web', 'RUNNING')
   expect(target.node).not.toBe(source.node)

@@ -31,13 +31,13 @@ export function untilRedundant({ workstation }: FreshCluster): Promise<void> {
 /** Reboots a node in maintenance mode. */
 export async function rebootInMaintenance(cluster: FreshCluster, host: LabServer): Promise<void> {
   const { keelson } = cluster
-  await keelson(`node drain ${host.name} --keep-replicas`)
+  await keelson(`node maintenance enable ${host.name}`)
   await Promise.all([
     keelson(`node reboot ${host.name}`),
     until('the shutdown', () => host.pid === undefined, 500).then(() => host.boot()),
   ])
   await untilAllReplicas(host, 'disk:UpToDate')
-  await keelson(`node restore ${host.name} --leave-vms`)
+  await keelson(`node resume ${host.name} --leave-vms`)
   await untilRedundant(cluster)
 }
 
@@ -65,7 +65,7 @@ export async function cutLeaderWithVm(
   const { keelson, lab } = cluster
   const leader = await leaderOf(cluster)
   const host = lab.hosts.find(({ address }) => leader === `${address}:7443`)!
-  if ((await nodeOfVm(cluster)) !== host.name) await keelson(`vm move web --to ${host.name}`)
+  if ((await nodeOfVm(cluster)) !== host.name) await keelson(`vm migrate web --to ${host.name}`)
 
   await untilRedundant(cluster)
   await writer.untilWriting()

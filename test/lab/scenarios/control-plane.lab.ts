@@ -164,7 +164,7 @@ describe('two servers and a witness', () => {
 
     const readAsB = 'keelson-etcdctl --cert /old/member.pem --key /old/member.key get probe'
     await on('a', readAsB)
-    await keelson('cluster coordinator rotate-etcd-ca', /c: issuing/)
+    await keelson('cluster etcd-ca rotate', /c: issuing/)
     await expect(on('a', readAsB)).rejects.toThrow()
     await on('w', 'systemctl start keelson-etcd-certificate')
     await expectControlPlane('acw')
@@ -202,7 +202,7 @@ describe('two servers and a witness', () => {
   })
 
   it('recover from a backup when all members are lost', async () => {
-    await keelson('cluster backup state.backup')
+    await keelson('cluster backup create state.backup')
     for (const name of 'aw') await lab.server(name).kill()
     await writeFile(
       join(lab.directory, 'cut.backup'),

@@ -61,7 +61,7 @@ it('hot-plugs a disk and takes a screenshot', async () => {
   const file = join(cluster.lab.directory, 'screen.png')
 
   // An emulated node can exceed the agent's time limit for a screenshot.
-  await vi.waitFor(() => ask(`vm screen web --file ${file}`), {
+  await vi.waitFor(() => ask(`vm screenshot web --output-file ${file}`), {
     timeout: 180_000,
     interval: 20_000,
   })

@@ -59,7 +59,7 @@ describe('a freshly installed server', () => {
   const enroll = (...more: string[]) => {
     const url = `ssh://root@127.0.0.1:${host.portTo(22)}`
     const server = ['--coordinator', cluster.address]
-    return cluster.run('node', 'enroll', url, ...server, ...login, ...more)
+    return cluster.run('node', 'add', '--agent-only', url, ...server, ...login, ...more)
   }
 
   /** Ports of a switch at the two ends of the bond, until the host shows what it should. */
@@ -70,12 +70,13 @@ describe('a freshly installed server', () => {
           lab.announce(`eth${index}`, { system: 'tor-a', port })
         }
 
-        return (await cluster.run('node', 'hardware', 'n1', '--section', 'nics')).stdout
+        return (await cluster.run('node', 'hardware', 'show', 'n1', '--section', 'nics')).stdout
       })
       .toMatch(shows)
   }
 
-  const changes = async () => (await cluster.run('node', 'hardware', 'n1', '--history')).stdout
+  const changes = async () =>
+    (await cluster.run('node', 'hardware', 'show', 'n1', '--history')).stdout
 
   beforeAll(async () => {
     lab = await startLab({
@@ -124,7 +125,7 @@ describe('a freshly installed server', () => {
   })
 
   it('reports its hardware inventory', async () => {
-    const { hardware } = await cluster.ask('node', 'hardware', 'n1')
+    const { hardware } = await cluster.ask('node', 'hardware', 'show', 'n1')
     const section = (name: string) =>
       hardware.sections.find((each: { meta: { name: string } }) => each.meta.name === name)
 
@@ -139,7 +140,10 @@ describe('a freshly installed server', () => {
     const links = section('nics').nics.links as { name: string; bond?: { slaves: string[] } }[]
     expect(links.find(({ name }) => name === 'bond0')?.bond?.slaves).toHaveLength(2)
     await expect
-      .poll(async () => (await cluster.run('node', 'hardware', 'n1', '--section', 'bmc')).stdout)
+      .poll(
+        async () =>
+          (await cluster.run('node', 'hardware', 'show', 'n1', '--section', 'bmc')).stdout,
+      )
       .toMatch(/IPMI/i)
   })
 
@@ -233,7 +237,7 @@ describe('a freshly installed server', () => {
       .poll(async () => (await cluster.run(...create)).code, { timeout: 20_000, interval: 1_000 })
       .toBe(3)
 
-    const disks = ['node', 'hardware', 'n1', '--section', 'disks']
+    const disks = ['node', 'hardware', 'show', 'n1', '--section', 'disks']
 
     // The pool may have been missed before the disk was.
     await expect.poll(async () => (await cluster.run(...disks)).stdout).not.toContain(serial)
@@ -291,18 +295,21 @@ describe('a freshly installed server', () => {
     const disk = async () => (await cluster.run('disk', 'show', `n1/${serial}`)).stdout
     await expect.poll(disk).toMatch(/Contents: +ext4/)
 
-    const refused = await cluster.run('disk', 'adopt', `n1/${serial}`, '--pool', 'bulk')
+    const refused = await cluster.run('disk', 'add', `n1/${serial}`, '--pool', 'bulk')
     expect(refused.stderr).toContain('keelson disk wipe n1/nvme0n1')
     await cluster.ask('disk', 'wipe', 'n1/nvme0n1', '--yes', '--timeout', '2m')
     await expect.poll(disk).toMatch(/Usage: +FREE/)
-    await cluster.ask('disk', 'adopt', 'n1/nvme0n1', '--pool', 'bulk')
+    await cluster.ask('disk', 'add', 'n1/nvme0n1', '--pool', 'bulk')
     await expect.poll(sizeOf).toBeGreaterThan(before * 1.5)
   })
 
   it('reports two disks with the same WWID', async () => {
     for (const disk of TWINS) await host.plugDisk(disk)
     await expect
-      .poll(async () => (await cluster.run('node', 'hardware', 'n1', '--section', 'disks')).stdout)
+      .poll(
+        async () =>
+          (await cluster.run('node', 'hardware', 'show', 'n1', '--section', 'disks')).stdout,
+      )
       .toMatch(/wwid: .*is also on/)
   })
 

@@ -44,7 +44,7 @@ async function expectLiveMigration(
   { vm = 'web', volume = 'root' } = {},
 ): Promise<void> {
   const before = await untilCounting(from, volume)
-  await ask(`vm move ${vm} --to ${to.name}`)
+  await ask(`vm migrate ${vm} --to ${to.name}`)
 
   const after = await untilCounting(to, volume)
   expect(after).toMatchObject({ surprises: 0, bootCount: before.bootCount })
@@ -117,7 +117,7 @@ it('lets the old node rejoin without a reboot, and run the guest again', async (
   await untilRejoined(partitioned)
 
   // The old node must first report that it has removed its instance of the VM.
-  const dryRun = ['vm', 'move', 'web', '--to', partitioned.name, '--dry-run']
+  const dryRun = ['vm', 'migrate', 'web', '--to', partitioned.name, '--dry-run']
   await expect.poll(() => cluster.run(...dryRun), { interval: 5_000 }).toMatchObject({ code: 0 })
   await expectLiveMigration(successor, partitioned)
   expect((await cluster.run('event', 'list')).stdout).not.toMatch(/SplitBrain|NodeRebooted/)

@@ -69,8 +69,8 @@ it('restores the firmware state of a running and of a stopped VM', async () => {
 
   await using fresh = await startNamespaceNode()
   await fresh.ask(`${connect} --key-file ${key} --read-only --timeout 10m`)
-  await fresh.ask('backup restore running --to web')
-  await fresh.ask('backup restore stopped --to copy')
+  await fresh.ask('backup restore running --name web')
+  await fresh.ask('backup restore stopped --name copy')
   expect(saved.equals(await readVolume(fresh, 'copy-firmware'))).toBe(true)
 
   for (const vm of ['web', 'copy']) {

@@ -40,8 +40,8 @@ async function runningOperations(): Promise<unknown[]> {
 async function startMoves(): Promise<void> {
   const { cluster, keelson, lab } = storage
   for (const { from, to, volume } of MOVES) {
-    await keelson(`volume resync ${volume} --pause`)
-    await keelson(`volume move ${volume} --from ${from} --to ${to} --no-wait`)
+    await keelson(`volume sync suspend ${volume}`)
+    await keelson(`volume replica migrate ${volume} --node ${from} --to ${to} --no-wait`)
   }
 
   for (const { to, volume } of MOVES) {
@@ -50,7 +50,7 @@ async function startMoves(): Promise<void> {
 
   await Promise.all(
     MOVES.map(async ({ to, volume }) => {
-      await keelson(`volume resync ${volume} --resume`)
+      await keelson(`volume sync resume ${volume}`)
       const isSyncing = `drbdsetup status ${volume} | grep replication:SyncTarget`
       await lab.host(to).ok(`until ${isSyncing}; do sleep 3; done`)
     }),
@@ -125,12 +125,12 @@ it("finishes a replica move whose target at first reaches only the source, which
   await journal.start(writer)
 
   for (const node of others) lab.cut(node, 'n4')
-  await keelson('volume resync refused --pause')
-  await keelson(`volume move refused --from ${first} --to n4 --no-wait`)
+  await keelson('volume sync suspend refused')
+  await keelson(`volume replica migrate refused --node ${first} --to n4 --no-wait`)
   await target.ok('until drbdsetup status refused | grep PausedSyncT; do sleep 3; done')
   for (const node of others) lab.heal(node, 'n4')
   await cluster.untilVolume('refused', (found) => isFullyConnected(found, 'n4'))
-  await keelson('volume resync refused --resume')
+  await keelson('volume sync resume refused')
 
   const moved = await cluster.untilVolume('refused', ({ status }) => !status.move)
   expect(diskfulNodes(moved).sort()).toEqual([...others, 'n4'].sort())

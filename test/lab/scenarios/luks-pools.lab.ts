@@ -93,12 +93,12 @@ it('data written to a volume is readable on the raw disk only if the pool is not
   for (const pool of pools) await writeMarker(pool)
   await n1.ok('zpool sync')
   expect(await Promise.all(pools.map(hasMarker))).toEqual([true, false, false])
-  expect(await refusal('pool recovery-key vault')).toContain('has already been shown')
+  expect(await refusal('pool recovery-key show vault')).toContain('has already been shown')
   expect(await n1.ok(`clevis luks pass -s 0 -d ${n1.disk('vault')}`)).toBe(recoveryKey)
 })
 
 it('encrypts an added disk with the same recovery key', async () => {
-  await keelson('disk adopt n1/n1-added --pool vault')
+  await keelson('disk add n1/n1-added --pool vault')
   await n1.waitFor('sleep 3; [ $(pvs | grep -c "luks-.*keelson-vault") = 2 ]')
   await expect.poll(async () => Number((await statusOf('vault')).totalBytes)).toBeGreaterThan(4e8)
   await n1.ok(`cryptsetup open --test-passphrase ${n1.disk('added')}`, { input: recoveryKey })

@@ -8,6 +8,7 @@ import { startLab } from '../index.ts'
 import { startTang } from './key-servers.ts'
 import { isEqual } from './replicas.ts'
 import { PATIENT } from './storage-cluster.ts'
+import { setTransitEncryption } from './transit-encryption.ts'
 
 const DISKS = ['plain', 'vault'].map((name) => ({ name, sizeBytes: 2 ** 28 }))
 
@@ -56,7 +57,7 @@ it('written data is not readable on either raw disk or on the replication link, 
   expect(placesOf('plain', 'readable-marker')).toEqual(['n1', 'n2', 'link'])
 
   for (const host of lab.hosts) await host.ok('echo 2 >/proc/sys/net/ipv4/conf/all/rp_filter')
-  await keelson('cluster transit-encryption enable')
+  await setTransitEncryption(cluster, 'on')
   await createVolume('vault', `--kind LVM_THIN --encrypted --tang ${tang.url}=${tang.thumbprint}`)
   await write('vault', 'secret-marker')
   expect(placesOf('vault', 'secret-marker')).toEqual([])

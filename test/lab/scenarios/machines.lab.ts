@@ -65,7 +65,7 @@ describe('a VM on a two-node cluster with DRBD', () => {
 
     // The other node's agent may still be reconnecting, or have yet to report the VM's removal.
     const target = lab.hosts.find((other) => other !== host)!
-    const dryRun = () => cluster.run('vm', 'move', 'web', '--to', target.name, '--dry-run')
+    const dryRun = () => cluster.run('vm', 'migrate', 'web', '--to', target.name, '--dry-run')
     await expect.poll(dryRun, LONG).toMatchObject({ code: 0 })
 
     return [host, target]
@@ -125,7 +125,7 @@ describe('a VM on a two-node cluster with DRBD', () => {
       const [, to] = await settled()
       const before = await untilPhase(ask, 'web', 'RUNNING')
       const begin = Date.now()
-      const { virtualMachine } = await ask(`vm move web --to ${to.name} --timeout 5m`)
+      const { virtualMachine } = await ask(`vm migrate web --to ${to.name} --timeout 5m`)
       moveMs = Date.now() - begin
       expect(virtualMachine.status).toMatchObject({ node: to.name, startedAt: before.startedAt })
     }
@@ -137,7 +137,7 @@ describe('a VM on a two-node cluster with DRBD', () => {
     'runs on one node after %s at %i percent of a migration',
     async (name, percent) => {
       const [from, to] = await settled()
-      const { operation } = await ask(`vm move web --to ${to.name} --no-wait`)
+      const { operation } = await ask(`vm migrate web --to ${to.name} --no-wait`)
       await delay((moveMs * percent) / 100)
       await faults[name]!(from, to, operation)
       await cluster.run('operation', 'wait', operation, '--timeout', '6m')

@@ -61,12 +61,12 @@ describe('moves between thin LVM on n1 and ZFS on n2', () => {
       const { replicas } = (await keelson(`snapshot show ${name}-old`)).snapshot.status
       expect(replicas).toMatchObject([{ node: to }])
       expect(Number(replicas[0].allocatedBytes ?? 0)).toBeLessThan(12 * MIB)
-      await keelson(`snapshot restore ${name}-old --to restored`)
+      await keelson(`snapshot restore ${name}-old --name restored`)
       expect(await checksum(to, 'restored')).toBe(sums[`${name}-old`])
       await keelson('volume delete restored')
     }
 
-    await keelson(`node restore ${from}`)
+    await keelson(`node resume ${from}`)
   })
 
   it('a snapshot rollback also restores the data of a replica that was added after the snapshot', async () => {
@@ -78,9 +78,9 @@ describe('moves between thin LVM on n1 and ZFS on n2', () => {
   it('a volume keeps its data and snapshot through moves to thick ZFS, thick LVM and back', async () => {
     await createPool('n2', 'thick', 'ZFS', 'd2')
     await createPool('n1', 'thick', 'LVM', 'd2')
-    await keelson('volume move plain --from n1 --pool thick')
-    await keelson('volume move plain --from n2 --pool thick')
-    await keelson('volume move plain --from n1 --pool fast')
+    await keelson('volume replica migrate plain --node n1 --pool thick')
+    await keelson('volume replica migrate plain --node n2 --pool thick')
+    await keelson('volume replica migrate plain --node n1 --pool fast')
     expect(await checksum('n2', 'plain')).toBe(sums.plain)
     await keelson('snapshot rollback plain-old')
     expect(await checksum('n2', 'plain')).toBe(sums['plain-old'])

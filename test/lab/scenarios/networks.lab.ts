@@ -37,7 +37,7 @@ describe('VMs of two tenants with the same addresses', () => {
     cluster = started.use(await startLabCluster(lab))
 
     // The nodes have no libvirt, and network namespaces stand in for the guests.
-    await cluster.ask('cluster', 'vm-engine', 'set', 'KubeVirt')
+    await cluster.ask('cluster', 'settings', 'set', 'vm.engine=KubeVirt')
 
     for (const { name } of lab.hosts) {
       await vi.waitFor(async () => {
@@ -63,7 +63,7 @@ describe('VMs of two tenants with the same addresses', () => {
     for (const [name, tenant, address, node] of places) {
       const network = ['--network', `${tenant}-lan=${address}`, '--tenant', tenant]
       await cluster.ask('vm', 'create', name, '--cpu', '1', '--memory', '64MiB', ...network)
-      await cluster.ask('vm', 'move', name, '--to', node)
+      await cluster.ask('vm', 'migrate', name, '--to', node)
     }
 
     for (const tenant of ['red', 'blue']) {
@@ -85,12 +85,12 @@ describe('VMs of two tenants with the same addresses', () => {
     )
 
     expect(flows).toMatch(/set\(tunnel\(.*dst=10\.77\.0\.2,/)
-    expect((await cluster.run('network', 'trace', 'web', 'db', '--port', 'tcp:80')).code).toBe(0)
+    expect((await cluster.run('network', 'explain', 'web', 'db', '--port', 'tcp:80')).code).toBe(0)
   })
 
   it("cannot reach the other tenant's VMs", async () => {
     expect(await ask(n1, 'spy', addressOf('web'))).toBe('')
-    const { code, stderr } = await cluster.run('network', 'trace', 'spy', 'web')
+    const { code, stderr } = await cluster.run('network', 'explain', 'spy', 'web')
     expect([code, stderr]).toEqual([6, expect.stringContaining('do not reach')])
   })
 
@@ -101,7 +101,7 @@ describe('VMs of two tenants with the same addresses', () => {
     ] as const) {
       await plugIn(to, ports.db!)
       const { answered } = await callDuring(n1, 'web', addressOf('db'), `db on ${to.name}`, () =>
-        cluster.ask('vm', 'move', 'db', '--to', to.name),
+        cluster.ask('vm', 'migrate', 'db', '--to', to.name),
       )
 
       expect(answered).toEqual([`db on ${from.name}`, `db on ${to.name}`])
@@ -127,7 +127,7 @@ describe('VMs of two tenants with the same addresses', () => {
       [n2, n1],
       [n1, n2],
     ] as const) {
-      await cluster.ask('vm', 'move', 'db', '--to', to.name, '--no-wait')
+      await cluster.ask('vm', 'migrate', 'db', '--to', to.name, '--no-wait')
       await cluster.ask('network', 'wait', 'red-lan', '--timeout', '5m')
       await plugIn(to, ports.db!)
       await connectAt(to, ports.db!, 'down', 0)

@@ -151,7 +151,7 @@ function installation(): void {
     await save('postgres.yaml', stringify({ ...app, spec: { ...app.spec, ...LAB_SPEC } }))
 
     await keelson(tutorialCommand('tenant create'))
-    await save('shop.conf', await keelson(tutorialCommand('tenant kubeconfig')))
+    await save('shop.conf', await keelson(tutorialCommand('tenant kubeconfig create')))
     await kubectl('apply -f postgres.yaml', 'shop.conf')
 
     await keelson(tutorialCommand('app wait'))

@@ -101,7 +101,7 @@ describe('a mounted volume with a writer', () => {
     await storage.takeSnapshot('live', 'files')
     await journal.progress()
     expect((await keelson('snapshot show live')).snapshot.status.moment.replicasEqual).toBe(true)
-    await keelson('snapshot restore live --to copy')
+    await keelson('snapshot restore live --name copy')
     await storage.expectEqualBytes('copy')
     await keelson('volume attach copy --node n3')
     await journal.expectRecords(host('n3'), 'copy', before)
@@ -150,7 +150,7 @@ describe('a mounted volume with a writer', () => {
     )
     expect((await run('volume verify files --timeout 5m')).stdout).toContain('4KiB')
     await storage.takeSnapshot('unequal', 'files')
-    await keelson('snapshot restore unequal --to copy')
+    await keelson('snapshot restore unequal --name copy')
     await storage.expectEqualBytes('copy')
     await keelson('volume delete copy')
     await keelson('snapshot rollback unequal')
@@ -201,12 +201,12 @@ describe('a paused resync', () => {
   it('stays paused for a replica that is added later', async () => {
     await keelson('volume create paused --size 16MiB --replicas 2 --no-tie-breaker')
     const [node = ''] = diskfulNodes(await cluster.untilVolume('paused', isEqual))
-    await keelson('volume resync paused --pause')
+    await keelson('volume sync suspend paused')
     await keelson('volume replica add paused --no-wait')
 
     const status = 'drbdsetup status paused --verbose'
     await host(node).waitFor(`[ $(${status} | grep -c resync-suspended:user) = 2 ]`)
-    await keelson('volume resync paused --resume')
+    await keelson('volume sync resume paused')
     await storage.expectEqualBytes('paused')
   })
 })

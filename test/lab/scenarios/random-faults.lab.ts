@@ -74,7 +74,7 @@ it(`keeps every acknowledged write through ${FAULTS} faults of seed ${SEED}`, {
       const { journal } = pick(clients)
       const before = [...journal.acknowledged]
       await storage.takeSnapshot('live', journal.volume)
-      await keelson('snapshot restore live --to copy')
+      await keelson('snapshot restore live --name copy')
       await storage.expectEqualBytes('copy')
 
       const node = pick(diskfulNodes(await cluster.untilVolume('copy', isEqual)))

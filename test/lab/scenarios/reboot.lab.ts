@@ -27,7 +27,7 @@ it('a replicated volume is healthy again after a rolling reboot', TIMEOUT, async
     await host.write('/root/.ssh/authorized_keys', await readFile(`${key}.pub`))
     const url = `ssh://root@127.0.0.1:${host.portTo(22)}`
     const where = ['--name', host.name, '--coordinator', cluster.address]
-    await cluster.ask('node', 'enroll', url, ...where, ...(await loginOf(host)))
+    await cluster.ask('node', 'add', '--agent-only', url, ...where, ...(await loginOf(host)))
 
     // Only the second network of a lab leads from host to host.
     await host.ok(`

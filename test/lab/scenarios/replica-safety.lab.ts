@@ -87,7 +87,7 @@ it('keeps the only current replica until a move has copied its writes', async ()
   await cluster.untilVolume('alone', connectedTo(stale, true))
 
   // An empty replica on the tiebreaker's node would give the stale one quorum.
-  const move = `volume move alone --from ${current} --to ${tiebreaker}`
+  const move = `volume replica migrate alone --node ${current} --to ${tiebreaker}`
   const reason = `${current} may have writes that ${stale} lacks`
   expect(await refusalOf(`${move} --no-wait`)).toContain(reason)
 

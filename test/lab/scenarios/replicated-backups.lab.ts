@@ -51,7 +51,7 @@ it('backs up incrementally from the secondary, or from the primary if the volume
 
   const sum = await write(lab.host('n1'), 'data', 'written')
   expect(await backUp('written')).toMatchObject({ node: 'n2', layers: 2 })
-  await keelson('backup restore written --to copy')
+  await keelson('backup restore written --name copy')
 
   for (const node of ['n2', 'n1']) {
     await keelson(`volume attach copy --node ${node}`)
@@ -72,7 +72,7 @@ it('backs up incrementally from the secondary, or from the primary if the volume
   expect(await backUp('alone')).toMatchObject({ node: 'n1', layers: 2 })
 
   for (const [name, expected] of Object.entries({ partitioned: degradedSum, alone: aloneSum })) {
-    await keelson(`backup restore ${name} --to ${name} --replicas 1`)
+    await keelson(`backup restore ${name} --name ${name} --replicas 1`)
     await keelson(`volume attach ${name} --node n1`)
     expect(await readSum(lab.host('n1'), name)).toBe(expected)
   }

@@ -69,7 +69,7 @@ async function expectCurrent(copy: () => Promise<Content>): Promise<Content> {
 
 async function exported(volume: string): Promise<Content> {
   const file = join(lab.directory, volume)
-  await ask(`volume export ${volume} --to ${file}.qcow2 --force`)
+  await ask(`volume export ${volume} --output-file ${file}.qcow2 --force`)
   execFileSync('qemu-img', ['convert', '-f', 'qcow2', '-O', 'raw', `${file}.qcow2`, `${file}.raw`])
   const disk = readFileSync(`${file}.raw`)
   return { count: disk.readUInt32LE(512), sum: hash('md5', disk.subarray(1024)) }
@@ -101,7 +101,7 @@ it('takes snapshots under constant reads, and leaves no reader hanging', async (
 
 it('clones the running VM', async () => {
   await expectCurrent(async () => {
-    await ask('vm clone web --to twin')
+    await ask('vm clone web --name twin')
     return readReplicas('twin-root')
   })
 })
@@ -125,7 +125,7 @@ it('rolls both replicas back to a VM snapshot, and boots from it', async () => {
   const saved = await expectCurrent(async () => {
     await ask('vm snapshot create web saved')
     await overwrite()
-    await ask('vm clone --snapshot saved --to old')
+    await ask('vm clone --snapshot saved --name old')
     return readReplicas('old-root')
   })
 

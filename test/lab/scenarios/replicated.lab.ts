@@ -105,7 +105,7 @@ describe.each(KINDS)('a replicated volume in %s pools', (kind) => {
   })
 
   it('grows while it is in use', async () => {
-    await keelson('volume resize data --size 192MiB')
+    await keelson('volume update data --size 192MiB')
     expect(await host('n2').ok('blockdev --getsize64 /run/keelson/volumes/data')).toBe(
       String(192 * 2 ** 20),
     )
@@ -119,7 +119,7 @@ describe.each(KINDS)('a replicated volume in %s pools', (kind) => {
     await takeSnapshot('before', 'data')
     const kept = sum
     await write(host('n2'), 'data', 'a mistake')
-    await keelson('snapshot restore before --to copy')
+    await keelson('snapshot restore before --name copy')
     await keelson('volume attach copy --node n1')
     expect(await readSum(host('n1'), 'copy')).toBe(kept)
     await keelson('volume detach copy')
@@ -137,7 +137,7 @@ describe.each(KINDS)('a replicated volume in %s pools', (kind) => {
   itInFull('can be cloned from an unreplicated volume', async () => {
     await keelson('volume create alone --size 64MiB --node n1 --pool fast')
     const written = await write(host('n1'), 'alone', 'one copy')
-    await keelson('volume clone alone --to safe --size 96MiB --replicas 2')
+    await keelson('volume clone alone --name safe --size 96MiB --replicas 2')
     await cluster.untilVolume('safe', isEqual)
     await keelson('volume attach safe --node n2')
     expect(await readSum(host('n2'), 'safe')).toBe(written)
@@ -158,7 +158,7 @@ describe.each(KINDS)('a replicated volume in %s pools', (kind) => {
       head -c 4M /dev/urandom >/mnt/used/letter; sha256sum </mnt/used/letter`)
 
     await takeSnapshot('mounted', 'files')
-    await keelson('snapshot restore mounted --to copy')
+    await keelson('snapshot restore mounted --name copy')
     await keelson('volume attach copy --node n1')
 
     const kept = await host('n1').ok(`
@@ -176,7 +176,7 @@ describe.each(KINDS)('a replicated volume in %s pools', (kind) => {
   itInFull('moves a replica to another node, and leaves nothing on the old one', async () => {
     await makePool('n3')
     const began = Date.now()
-    await keelson('volume move data --from n1 --to n3')
+    await keelson('volume replica migrate data --node n1 --to n3')
 
     // Every 100 ms the module cuts a request short, and that chunk is written although it is zeros.
     const cutBytes = ((Date.now() - began) / 100) * 64 * 1024

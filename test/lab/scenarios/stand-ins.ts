@@ -5,7 +5,7 @@
 import type { LabCluster } from '../cluster.ts'
 import type { LabHost } from '../index.ts'
 
-/** A port as `keelson network ports` tells it. */
+/** A port as `keelson network port list` tells it. */
 export interface Port {
   readonly virtualMachine: string
   readonly node: string
@@ -66,7 +66,7 @@ export async function portsOf(
   cluster: LabCluster,
   network: string,
 ): Promise<Readonly<Record<string, Port>>> {
-  const { ports } = await cluster.ask('network', 'ports', network)
+  const { ports } = await cluster.ask('network', 'port', 'list', network)
   return Object.fromEntries(ports.map((port: Port) => [port.virtualMachine, port]))
 }
 

@@ -144,7 +144,7 @@ it.runIf(process.env.LAB_DRBD9_KO)(
     const sum = `dd if=${DEVICES}/solo bs=1M iflag=direct status=none | md5sum`
     const saved = await lab.host('n1').ok(sum)
     await startGuest('solo')
-    await ask('vm move solo --with-local-disks')
+    await ask('vm migrate solo --with-local-disks')
     expect(await untilWriting(reader('n2', 'solo'))).toMatchObject({ boots: 1 })
     await stopGuest('solo')
     await cluster.untilVolume(
@@ -181,7 +181,7 @@ it('migrates a disk from a plain to an encrypted pool, and the next backup has e
   await stopGuest('secret')
   expect(['d1', 'd3'].filter(hasPlainGuest)).toEqual(['d1'])
   await ask('backup create encrypted --volume secret')
-  await ask('backup restore encrypted --to restored --pool vault')
+  await ask('backup restore encrypted --name restored --pool vault')
   expect(await readBlocks(reader('n1', 'restored'))).toEqual(
     await readBlocks(reader('n1', 'secret')),
   )

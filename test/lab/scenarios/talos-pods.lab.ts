@@ -73,7 +73,9 @@ it('schedules pods only on nodes that can attach their volumes', async () => {
 
   const volume = await show('pvc/data', '.spec.volumeName')
   await addPool('n3')
-  await expect.poll(() => keelson(`volume move ${volume} --from n1 --to n3`)).toBeDefined()
+  await expect
+    .poll(() => keelson(`volume replica migrate ${volume} --node n1 --to n3`))
+    .toBeDefined()
   await expect.poll(() => show('pod/second', '.spec.nodeName')).toBe('n3')
   await expect.poll(() => show('node/n1', '.metadata.labels')).not.toContain(volume)
 

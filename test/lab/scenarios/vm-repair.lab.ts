@@ -94,12 +94,12 @@ afterAll(() => node?.[Symbol.asyncDispose]())
 
 it('resets a password in the guest, and explains the failure for an unknown account', async () => {
   writeFileSync(path('password'), `\uFEFF${PASSWORD}\r\n`)
-  await node.ask(`vm reset-password web --user root --password-file ${path('password')}`)
+  await node.ask(`vm password set web --user root --password-file ${path('password')}`)
 
   const { hash } = await reportWith({ hash: expect.stringMatching(/.{13}/) })
   const crypt = ['-e', 'print crypt(<STDIN>, $ARGV[0])', hash]
   expect(execFileSync('perl', crypt, { input: PASSWORD }).toString()).toBe(hash)
-  await expect(node.ask('vm reset-password web --user absent')).rejects.toThrow('account exists')
+  await expect(node.ask('vm password set web --user absent')).rejects.toThrow('account exists')
 
   for (const log of ['agent.log', 'coordinator.log']) {
     expect(readFileSync(path(log), 'utf8')).not.toContain('w;rd')
@@ -107,10 +107,10 @@ it('resets a password in the guest, and explains the failure for an unknown acco
 })
 
 it('boots a VM into a rescue system with its disks attached, and then into its own system again', async () => {
-  await node.ask(`vm rescue web --image new --user-data ${path('workload')}`)
+  await node.ask(`vm rescue enable web --image new --user-data ${path('workload')}`)
   const instanceId = expect.not.stringContaining(first.instanceId)
   await reportWith({ ...first, system: 'new', previous: 'old', instanceId })
-  await node.ask('vm unrescue web --force')
+  await node.ask('vm rescue disable web --force')
   await reportWith({ ...first, previous: 'new' })
   expect(await volumes()).toEqual(['web-report', 'web-root'])
 })
@@ -123,7 +123,7 @@ it('reinstalls a VM, and keeps its addresses, disk order and data disk', async (
 })
 
 it('says that the reinstalled system has no guest agent', async () => {
-  await expect(node.ask('vm reset-password web --user root')).rejects.toThrow(
+  await expect(node.ask('vm password set web --user root')).rejects.toThrow(
     'install and start qemu-guest-agent',
   )
 })

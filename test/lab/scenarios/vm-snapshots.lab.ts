@@ -56,7 +56,7 @@ afterAll(() => node?.[Symbol.asyncDispose]())
 it.each(['one', 'two', 'three'])(
   'keeps the order of writes across disks in clone %s',
   async (name) => {
-    await node.ask(`vm clone web --to ${name}`)
+    await node.ask(`vm clone web --name ${name}`)
     const [first, second] = await counters(name)
     expect(second).toBeGreaterThan(0)
     expect([0, 1]).toContain(first - second)
@@ -66,7 +66,7 @@ it.each(['one', 'two', 'three'])(
 
 it('boots from the snapshot after a rollback, and so does its clone, with the TPM state', async () => {
   await node.ask('vm snapshot create web saved')
-  await node.ask('vm clone --snapshot saved --to copy')
+  await node.ask('vm clone --snapshot saved --name copy')
 
   const [first, second] = await counters('copy')
   await countsPast(first + 1)

@@ -235,7 +235,7 @@ it('"vm ssh" transfers more data than the flow control window holds, in both dir
 it('an SSH session ends when the VM migrates, and a new session reaches the VM on its new node', async () => {
   const session = ssh('shop', 'web', `touch ${path('connected')}; cat`)
   await expect.poll(() => existsSync(path('connected'))).toBe(true)
-  await ask('vm move shop/web --to h2')
+  await ask('vm migrate shop/web --to h2')
   expect((await session).stderr).toContain('has migrated or stopped')
   await shopGuest.unplug()
   startSshd(await plug('shop/web'))

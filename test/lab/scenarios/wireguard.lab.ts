@@ -7,6 +7,7 @@ import { createJournal } from './journal.ts'
 import { isEqual } from './replicas.ts'
 import { ask, type Port, plugIn, portsOf } from './stand-ins.ts'
 import { PATIENT } from './storage-cluster.ts'
+import { setTransitEncryption } from './transit-encryption.ts'
 
 const MARKER = 'keelson-transit-marker'
 const START_HOST = `
@@ -63,11 +64,11 @@ async function sendTraffic(): Promise<void> {
   await expect.poll(() => ask(n1, 'web', '10.1.0.3')).toBe('db on n2')
 }
 
-async function switchWhileWriting(verb: 'enable' | 'disable'): Promise<void> {
+async function switchWhileWriting(value: 'on' | 'off'): Promise<void> {
   const disconnects = (): Promise<string> => n1.ok('dmesg | grep "conn( Connected ->" | wc -l')
   const before = await disconnects()
   await journal.start(n1)
-  await keelson(`cluster transit-encryption ${verb}`)
+  await setTransitEncryption(cluster, value)
   seen.clear()
   await journal.progress()
   await journal.stop(n1)
@@ -85,7 +86,7 @@ beforeAll(async () => {
   cluster = stack.use(await startLabCluster(lab, { joining: false }))
 
   // The nodes have no libvirt, and network namespaces stand in for the guests.
-  await cluster.ask('cluster', 'vm-engine', 'set', 'KubeVirt')
+  await cluster.ask('cluster', 'settings', 'set', 'vm.engine=KubeVirt')
   await Promise.all(
     [n1, n2].map(async (host) => {
       await host.ok(START_HOST)
@@ -109,7 +110,7 @@ beforeAll(async () => {
       { timeout: WAIT_MS, interval: 1_000 },
     )
     await keelson(`vm create ${name} --cpu 1 --memory 64MiB --network lan=${address}`)
-    await keelson(`vm move ${name} --to ${node}`)
+    await keelson(`vm migrate ${name} --to ${node}`)
   }
 
   await keelson('network wait lan')
@@ -126,9 +127,9 @@ it('without encryption, volume and guest data are readable on the wire', async (
 })
 
 it('enabling encryption checks the MTU, keeps DRBD connected and ends all plaintext traffic', async () => {
-  await expect(keelson('cluster transit-encryption enable')).rejects.toThrow('exceeds the 1382')
+  await expect(setTransitEncryption(cluster, 'on')).rejects.toThrow('exceeds the 1382')
   await keelson('network update lan --mtu 1382')
-  await switchWhileWriting('enable')
+  await switchWhileWriting('on')
   expect([...seen]).toEqual([])
 })
 
@@ -181,7 +182,7 @@ it('a node that joins without wireguard-tools starts replicating only once they 
 })
 
 it('disabling encryption keeps DRBD connected and leaves nothing behind', async () => {
-  await switchWhileWriting('disable')
+  await switchWhileWriting('off')
   expect([...seen].sort()).toEqual(PLAIN)
 
   for (const host of lab.hosts) {

@@ -133,7 +133,7 @@ async function attachDuringResize(): Promise<void> {
 
   await n1.ok('tool=$(command -v blkdiscard); cp $tool /root && cat >$tool', { input: heldTool })
   await keelson('volume detach shop/replicated')
-  await keelson('volume resize shop/replicated --size 10MiB --no-wait')
+  await keelson('volume update shop/replicated --size 10MiB --no-wait')
   await n1.waitFor('sleep 3; test -e /tmp/zeroing')
   await keelson('volume attach shop/replicated --node n1')
   await n1.ok('touch /tmp/go')
@@ -164,7 +164,7 @@ it.each(POOLS)('hides deleted data from new and grown volumes in pool %s', async
   if (pool === 'thick') await attachDuringResize()
 
   for (const name of names) {
-    await keelson(`volume resize shop/${name} --size 10MiB`)
+    await keelson(`volume update shop/${name} --size 10MiB`)
     expect(await showsMarker(`${DEVICES}/shop--${name}`, 10), `grown ${name}`).toBe(false)
     expect(await n1.ok('stat -c %s /tmp/read')).toBe(String(10 * MIB))
   }

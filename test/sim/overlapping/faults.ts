@@ -96,7 +96,7 @@ function witnessesOf({ wasRestored, world }: Run, node: string): string[] {
   )
 }
 
-/** As `node enroll --reinstalled`. */
+/** As `node add --reinstalled`. */
 async function reinstall({ admin, faults, host, newName }: Run, node: string): Promise<Repair> {
   const powerOn = faults.powerOff(node)
   host(node).eraseSystem()

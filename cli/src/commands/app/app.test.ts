@@ -27,16 +27,18 @@ async function app(...words: string[]) {
   return { code, ...terminal.output }
 }
 
-it('"app lint" accepts valid files, and names the errors in invalid files', async () => {
-  const right = await app('lint', POSTGRES, 'db.yaml')
+it('"app verify" accepts valid files, and names the errors in invalid files', async () => {
+  const right = await app('verify', POSTGRES, 'db.yaml')
   expect(right).toMatchObject({ code: 0, stdout: 'app Postgres is valid\nPostgres db is valid\n' })
 
-  const odd = await app('lint', POSTGRES, 'odd.yaml')
+  const odd = await app('verify', POSTGRES, 'odd.yaml')
   expect(odd.code).toBe(2)
   expect(odd.stderr).toContain('spec.replicsa is not known; did you mean "replicas"?')
   expect(odd.stderr).toContain('spec.tls does nothing')
-  expect((await app('lint', 'app.yaml')).stderr).toContain('app.yaml:3:8: reddy: is not known')
-  expect((await app('lint', 'db.yaml')).stderr).toContain('none of the files defines app Postgres')
+  expect((await app('verify', 'app.yaml')).stderr).toContain('app.yaml:3:8: reddy: is not known')
+  expect((await app('verify', 'db.yaml')).stderr).toContain(
+    'none of the files defines app Postgres',
+  )
 })
 
 it('"app render" prints the objects of an app, and names the missing value of an object that cannot be rendered yet', async () => {

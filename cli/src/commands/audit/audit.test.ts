@@ -46,7 +46,7 @@ it('"audit list" sends its filters to the coordinator, and says how to get the n
   expect(await cluster.run('audit list --after x')).toMatchObject({ code: 2 })
 })
 
-it('"audit list --follow" keeps printing JSON lines after a coordinator outage, and warns once about expired entries', async () => {
+it('"audit list --watch" keeps printing JSON lines after a coordinator outage, and warns once about expired entries', async () => {
   const requests = respond(
     pageOf(5n),
     new KeelsonError('UNAVAILABLE', 'no leader'),
@@ -55,7 +55,7 @@ it('"audit list --follow" keeps printing JSON lines after a coordinator outage, 
     new KeelsonError('UNAUTHENTICATED', 'revoked'),
   )
 
-  const { stderr, stdout } = await cluster.run('audit list --after 4 --follow -o json')
+  const { stderr, stdout } = await cluster.run('audit list --after 4 --watch -o json')
   expect(requests).toMatchObject([4n, 5n, 5n, 7n, 9n].map((afterSequence) => ({ afterSequence })))
 
   const lines = stdout.trimEnd().split('\n')

@@ -49,10 +49,10 @@ describe('event list', () => {
     const lines = stdout.trimEnd().split('\n')
     expect(lines[0]).toMatch(/^FIRST +LAST +COUNT +TYPE/)
     expect(lines[1]).toMatch(/^2026-05-01 .* +12 +Normal/)
-    expect(await cluster.run('event list --grouped --follow')).toMatchObject({ code: 2 })
+    expect(await cluster.run('event list --grouped --watch')).toMatchObject({ code: 2 })
   })
 
-  it('with --follow prints past events and then new events, and misses none when the coordinator restarts', async () => {
+  it('with --watch prints past events and then new events, and misses none when the coordinator restarts', async () => {
     const streams = [
       [
         sampleEvent(5n, 'PoolReady'),
@@ -74,7 +74,7 @@ describe('event list', () => {
       },
     }
 
-    const { stdout, stderr, code } = await cluster.run('event list --follow -o json')
+    const { stdout, stderr, code } = await cluster.run('event list --watch -o json')
     expect([code, stderr]).toEqual([0, ''])
 
     const sequences = stdout

@@ -144,7 +144,7 @@ describe('network update', () => {
   })
 })
 
-it('"network ports" lists the ports of every page, with node, MAC address, IP addresses and port ID', async () => {
+it('"network port list" lists the ports of every page, with node, MAC address, IP addresses and port ID', async () => {
   const port = { interface: 'eth0', node: 'n1', macAddress: '02:00:00:00:00:01', id: 'p1' }
   cluster.services.networks = {
     listNetworkPorts: async ({ pageToken }) => ({
@@ -154,10 +154,10 @@ it('"network ports" lists the ports of every page, with node, MAC address, IP ad
     }),
   }
 
-  const { stdout } = await cluster.run('network ports lan')
+  const { stdout } = await cluster.run('network port list lan')
   expect(stdout).toMatch(/^db\/eth0 +n1 +02:00:00:00:00:01 +10.1.0.2,fd00::1 +p1 .*\nweb\/eth0 /m)
 
-  const { ports } = JSON.parse((await cluster.run('network ports lan -o json')).stdout)
+  const { ports } = JSON.parse((await cluster.run('network port list lan -o json')).stdout)
   expect(ports).toMatchObject([{ virtualMachine: 'db' }, { virtualMachine: 'web' }])
 })
 
@@ -179,13 +179,13 @@ describe('network wait', () => {
     expect(stdout).toMatch(/^lan +Ready/m)
   })
 
-  it('succeeds for a deleted network if --gone is given, and fails otherwise', async () => {
+  it('succeeds for a deleted network if --for deleted is given, and fails otherwise', async () => {
     cluster.services.networks = {
       async getNetwork() {
         throw new KeelsonError('NOT_FOUND', 'network "lan" does not exist')
       },
     }
-    expect(await cluster.run('network wait lan --gone')).toMatchObject({
+    expect(await cluster.run('network wait lan --for deleted')).toMatchObject({
       code: 0,
       stdout: 'network/lan is gone\n',
     })
@@ -193,7 +193,7 @@ describe('network wait', () => {
   })
 })
 
-describe('network trace', () => {
+describe('network explain', () => {
   const steps = [{ subject: 'node/n1', passes: true, message: 'web is plugged into "lan"' }]
   let packets: object[]
   beforeEach(() => {
@@ -209,13 +209,13 @@ describe('network trace', () => {
   })
 
   it('shows why packets are allowed', async () => {
-    const { code, stdout } = await cluster.run('network trace web db --port tcp:5432')
+    const { code, stdout } = await cluster.run('network explain web db --port tcp:5432')
     expect([code, packets]).toEqual([0, [{ from: 'web', to: 'db', protocol: 2, port: 5432 }]])
     expect(stdout).toMatch(/^yes +node\/n1 +web is plugged into "lan"/m)
   })
 
   it('shows why packets are dropped, and exits with 6', async () => {
-    const { code, stderr, stdout } = await cluster.run('network trace web 192.0.2.1')
+    const { code, stderr, stdout } = await cluster.run('network explain web 192.0.2.1')
     expect([code, packets]).toMatchObject([6, [{ protocol: 1, port: 0 }]])
     expect(stdout).toMatch(/^no +router\/edge +it has no way out/m)
     expect(stderr).toContain('packets from web do not reach 192.0.2.1')

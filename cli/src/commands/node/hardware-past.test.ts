@@ -53,41 +53,41 @@ const run = (line: string) => cluster.run(line, { clock })
 
 describe("a node's hardware history", () => {
   it('lists the changes with their times', async () => {
-    const { stdout } = await run('node hardware n1 --history --since 30d --section memory')
+    const { stdout } = await run('node hardware show n1 --history --since 30d --section memory')
     expect(stdout.trimEnd().split('\n').at(-1)).toBe(
       `${timestamp(ago(3))}  memory slot A2  64 GiB → 32 GiB`,
     )
     expect(asked).toEqual([{ node: 'n1', sections: ['memory'], since: ago(30 * 24) }])
-    const wide = await run('node hardware n1 --history -o wide')
+    const wide = await run('node hardware show n1 --history -o wide')
     expect(wide.stdout).toContain(`64 GiB → 32 GiB  ${timestamp(ago(4))}\n`)
   })
 
   it('--diff compares past with present hardware, and skips sections whose history does not go back far enough', async () => {
-    const { stderr, stdout } = await run('node hardware n1 --diff @yesterday')
+    const { stderr, stdout } = await run('node hardware show n1 --diff @yesterday')
     expect(stdout).toBe('PART            THEN    NOW\nmemory slot A2  64 GiB  32 GiB\n')
     expect(stderr).toContain(`skipped cpu: its history starts at ${timestamp(ago(2))}`)
 
-    const same = await run('node hardware n1 --diff @1h')
+    const same = await run('node hardware show n1 --diff @1h')
     expect(same.stdout).toBe(`the hardware of n1 is the same as at ${timestamp(ago(1))}\n`)
 
-    const unknown = await run('node hardware n1 --diff @30d')
+    const unknown = await run('node hardware show n1 --diff @30d')
     expect(unknown.code).toBe(7)
     expect(unknown.stderr).toContain(`its history starts at ${timestamp(ago(240))}`)
   })
 
   it('shows metrics, with a sparkline where there are samples', async () => {
-    const { stdout } = await run('node hardware n1 --readings --since 4h')
+    const { stdout } = await run('node hardware show n1 --metrics --since 4h')
     const [, row = ''] = stdout.split('\n')
     expect(row).toMatch(/^memory\.freeBytes +1GiB +1GiB +3GiB +·+█·{7}▁····$/)
     expect(asked).toEqual([{ node: 'n1', nameFilter: '', periodSeconds: 14_400 }])
   })
 
   it.each([
-    ['--history --readings', 'use only one of --diff, --history and --metrics'],
+    ['--history --metrics', 'use only one of --diff, --history and --metrics'],
     ['--since 1d', '--since requires --history or --metrics'],
     ['--diff @soon', '"soon" is not a time'],
-  ])('"node hardware" refuses the flags %s with a usage error', async (flags, problem) => {
-    const { code, stderr } = await run(`node hardware n1 ${flags}`)
+  ])('"node hardware show" refuses the flags %s with a usage error', async (flags, problem) => {
+    const { code, stderr } = await run(`node hardware show n1 ${flags}`)
     expect([code, stderr]).toEqual([2, expect.stringContaining(problem)])
   })
 })

@@ -135,7 +135,7 @@ describe('maintenance of several nodes', () => {
   })
 })
 
-describe('node can-reboot', () => {
+describe('node maintenance verify', () => {
   it.each([
     [true, [], 0, 'node/n1 can be rebooted\n', ''],
     [
@@ -149,8 +149,8 @@ describe('node can-reboot', () => {
     "reports the coordinator's verdict (safe: %s) in its output and exit code",
     async (safe, reasons, code, stdout, stderr) => {
       cluster.services = { nodes: { checkReboot: async () => ({ safe, reasons: [...reasons] }) } }
-      expect(await cluster.run('node can-reboot n1')).toEqual({ code, stdout, stderr })
-      const { stdout: json } = await cluster.run('node can-reboot n1 -o json')
+      expect(await cluster.run('node maintenance verify n1')).toEqual({ code, stdout, stderr })
+      const { stdout: json } = await cluster.run('node maintenance verify n1 -o json')
       expect(JSON.parse(json)).toMatchObject({ safe })
     },
   )

@@ -90,9 +90,9 @@ describe('node show', () => {
   })
 })
 
-describe('node hardware', () => {
+describe('node hardware show', () => {
   it('prints the sections in order, says why data is missing, and never shows a missing value as zero', async () => {
-    const { stdout } = await cluster.run('node hardware n1', { clock })
+    const { stdout } = await cluster.run('node hardware show n1', { clock })
     // The table of disks is wide: its first eight words are enough here.
     const lines = stdout.split('\n').map((line) => {
       const words = line.trim().split(/ +/)
@@ -120,9 +120,9 @@ describe('node hardware', () => {
   })
 
   it('requests only the selected sections', async () => {
-    await cluster.run('node hardware n1 --section disks,cpu --section os')
+    await cluster.run('node hardware show n1 --section disks,cpu --section os')
     expect(asked).toMatchObject([{ node: 'n1', sections: ['disks', 'cpu', 'os'] }])
-    const { code, stderr } = await cluster.run('node hardware n1 --section disk')
+    const { code, stderr } = await cluster.run('node hardware show n1 --section disk')
     expect([code, stderr]).toEqual([2, expect.stringContaining('"disk" is not one of system, cpu')])
   })
 })
@@ -150,22 +150,22 @@ describe('hardware comparison', () => {
     }
   })
 
-  it('"node hardware --diff" lists the parts in which two nodes differ', async () => {
-    const { stdout } = await cluster.run('node hardware n1 --diff n3')
+  it('"node hardware show --diff" lists the parts in which two nodes differ', async () => {
+    const { stdout } = await cluster.run('node hardware show n1 --diff n3')
     expect(stdout).toBe('PART    N1     N3\nkernel  6.1.0  6.1.7\n')
 
-    const alike = await cluster.run('node hardware n1 --diff n2')
+    const alike = await cluster.run('node hardware show n1 --diff n2')
     expect(alike.stdout).toBe('n1 and n2 have the same hardware\n')
 
     const { differences } = JSON.parse(
-      (await cluster.run('node hardware n1 --diff n3 -o json')).stdout,
+      (await cluster.run('node hardware show n1 --diff n3 -o json')).stdout,
     )
 
     expect(differences).toEqual([{ part: 'kernel', n1: '6.1.0', n3: '6.1.7' }])
   })
 
-  it('"node outliers" finds the node whose kernel differs from that of the other nodes', async () => {
-    const { stderr, stdout } = await cluster.run('node outliers')
+  it('"node outlier list" finds the node whose kernel differs from that of the other nodes', async () => {
+    const { stderr, stdout } = await cluster.run('node outlier list')
     expect(stderr).toBe('')
     expect(stdout.split('\n').map((line) => line.split(/ {2,}/))).toEqual([
       ['NODE', 'PART', 'HAS', 'USUAL', 'NODES'],

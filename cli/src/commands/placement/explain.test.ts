@@ -32,7 +32,7 @@ const response = ExplainVolumeResponse.fromPartial({
   },
 })
 
-describe('placement explain volume', () => {
+describe('volume explain', () => {
   it('shows how many candidates remain after each filter, the score breakdown of each node, and why nodes were rejected', async () => {
     let asked: unknown
     cluster.services = {
@@ -44,7 +44,7 @@ describe('placement explain volume', () => {
       },
     }
 
-    const { code, stdout } = await cluster.run('placement explain volume data --at 12 --full')
+    const { code, stdout } = await cluster.run('volume explain data --at 12 --full')
     expect(asked).toMatchObject({
       subject: { $case: 'name', value: 'data' },
       resourceVersion: 12n,
@@ -89,7 +89,7 @@ describe('placement explain volume', () => {
       },
     }
 
-    const { stdout } = await cluster.run('placement explain volume 100GiB,r2 --why-not n7')
+    const { stdout } = await cluster.run('volume explain 100GiB,r2 --why-not n7')
     expect(asked).toMatchObject({
       subject: { $case: 'demand', value: { sizeBytes: 100n * 2n ** 30n, replicas: 2 } },
       whyNotNode: 'n7',
@@ -127,7 +127,7 @@ describe('the node table of "placement explain"', () => {
       placement: { explainVolume: async () => ExplainVolumeResponse.fromPartial({ report }) },
     }
 
-    const { stdout } = await cluster.run(`placement explain volume 100GiB,r1 ${flag}`)
+    const { stdout } = await cluster.run(`volume explain 100GiB,r1 ${flag}`)
     const lines = stdout.trimEnd().split('\n')
     expect(lines[0]).toBe('100GiB,r1: 1 × 100 GiB on n6/nvme')
 

@@ -65,7 +65,7 @@ function verifying(...checks: GuaranteeCheck[]) {
 describe('placement verify', () => {
   it('prints a line per failure domain, and exits with 0 if all pass', async () => {
     verifying(check('a'), check('b'))
-    const { code, stdout, stderr } = await cluster.run('placement verify --domain rack')
+    const { code, stdout, stderr } = await cluster.run('placement verify --failure-domain rack')
     expect([code, stderr]).toEqual([0, ''])
     expect(stdout).toBe(
       'LOSS OF  HOLDS  BREAKS  PROOF\n' +
@@ -123,9 +123,9 @@ describe('placement verify', () => {
     ])
   })
 
-  it('accepts several kinds of failure domain in --domain, including "node"', async () => {
+  it('accepts several kinds of failure domain in --failure-domain, including "node"', async () => {
     verifying(check('a'))
-    await cluster.run('placement verify --domain node,zone --losses 2 --tenant t1 --full')
+    await cluster.run('placement verify --failure-domain node,zone --losses 2 --tenant t1 --full')
     expect(asked[0]).toEqual({
       guarantees: [
         { failureDomain: '', losses: 2, mode: 2 },
@@ -141,7 +141,7 @@ function counted(count: bigint, upperBound = count): CapacityCount {
   return { count, upperBound, bindingResource: 'memory', summary: `${count} fit` }
 }
 
-describe('placement capacity', () => {
+describe('placement capacity show', () => {
   beforeEach(() => {
     cluster.services = {
       placement: {
@@ -167,7 +167,7 @@ describe('placement capacity', () => {
   })
 
   it('shows how many VMs of one flavor fit, in total and per failure domain', async () => {
-    const { code, stdout } = await cluster.run('placement capacity --vm 4cpu,16GiB,100GiB,r2')
+    const { code, stdout } = await cluster.run('placement capacity show --vm 4cpu,16GiB,100GiB,r2')
     expect(code).toBe(0)
     expect(stdout).toBe(
       'FLAVOR                NOW  RUNS OUT   -1 NODE  -1 RACK\n' +
@@ -199,7 +199,7 @@ describe('placement capacity', () => {
     const path = join(cluster.directory, 'flavors.yaml')
     await writeFile(path, 'small: 1cpu,2GiB\nbulk: 1TiB,r3\n')
     const { stdout } = await cluster.run(
-      `placement capacity --volume 100GiB,r3,class=fast --flavors ${path} --domain zone -l x=y`,
+      `placement capacity show --volume 100GiB,r3,class=fast --flavors ${path} --failure-domain zone -l x=y`,
     )
 
     expect(stdout.split('\n').map((line) => line.split(' ')[0])).toEqual([
@@ -218,7 +218,7 @@ describe('placement capacity', () => {
   })
 
   it('uses default flavors if none is given', async () => {
-    const json = JSON.parse((await cluster.run('placement capacity -o json')).stdout)
+    const json = JSON.parse((await cluster.run('placement capacity show -o json')).stdout)
     expect(json.flavors.length).toBeGreaterThan(3)
   })
 
@@ -226,15 +226,15 @@ describe('placement capacity', () => {
     ['--vm 100GiB', 'needs CPUs and memory'],
     ['--volume 4cpu,1GiB', 'it is a VM flavor, not a volume flavor'],
     ['--vm 4cpu,16GiB,what', 'unknown option "what" in flavor "4cpu,16GiB,what"'],
-    ['--domain node', 'node failures are always counted'],
+    ['--failure-domain node', 'node failures are always counted'],
     ['--flavors /nonexistent/a', '/nonexistent/a cannot be read: it does not exist'],
   ])('refuses the flags %s with a usage error', async (flags, message) => {
-    const { code, stderr } = await cluster.run(`placement capacity ${flags}`)
+    const { code, stderr } = await cluster.run(`placement capacity show ${flags}`)
     expect([code, stderr]).toEqual([2, expect.stringContaining(message)])
   })
 })
 
-describe('placement what-if', () => {
+describe('placement simulate', () => {
   const result = WhatIfResult.fromPartial({
     summary: 'rack=a (2 hosts) fails: 1 machine stops; 1 machine starts again',
     impacts: [
@@ -279,7 +279,7 @@ describe('placement what-if', () => {
       },
     }
 
-    const { code, stdout, stderr } = await cluster.run('placement what-if fail rack=a')
+    const { code, stdout, stderr } = await cluster.run('placement simulate fail rack=a')
     expect([code, stderr]).toEqual([0, ''])
     expect(stdout).toBe(
       '1. fail rack=a\n  rack=a (2 hosts) fails: 1 machine stops; 1 machine starts again\n  ' +
@@ -297,7 +297,7 @@ describe('placement what-if', () => {
       full: false,
     })
 
-    const json = JSON.parse((await cluster.run('placement what-if fail n1 -o json')).stdout)
+    const json = JSON.parse((await cluster.run('placement simulate fail n1 -o json')).stdout)
     expect(json.results[0].moves[1]).toMatchObject({ kind: 'MOVE_KIND_ADD_REPLICA', toNode: 'n4' })
   })
 
@@ -379,7 +379,7 @@ describe('placement what-if', () => {
   it.each(refusedSteps)(
     'refuses the invalid scenario "%s" with a usage error',
     async (line, message) => {
-      const { code, stderr } = await cluster.run(`placement what-if ${line}`)
+      const { code, stderr } = await cluster.run(`placement simulate ${line}`)
       expect([code, stderr]).toEqual([2, expect.stringContaining(message)])
     },
   )

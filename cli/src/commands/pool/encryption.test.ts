@@ -43,7 +43,7 @@ it('"pool create --encrypted" prints the recovery key of the new pool', async ()
 it.each([
   [`${CREATE} --encrypted --no-wait`, 0, 'keelson pool recovery-key show n1/local'],
   [`${CREATE} --encrypted -o name`, 0, 'keelson pool recovery-key show n1/local'],
-  ['pool recovery-key local -o name', 2, 'would not show the key'],
+  ['pool recovery-key show local -o name', 2, 'would not show the key'],
   [`${CREATE} --tang http://tang=abc`, 2, '--tang requires --encrypted'],
   [`${CREATE} --encrypted --tang http://tang`, 2, 'URL=THUMBPRINT'],
 ])(

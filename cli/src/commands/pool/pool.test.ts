@@ -269,7 +269,7 @@ describe('a pool that is closed to new volumes', () => {
     expect((await cluster.run('node show n1')).stdout).toContain(`pool/n1/local: ${closed}`)
   })
 
-  it('is reopened by the "pool restore" command', async () => {
+  it('is reopened by the "pool resume" command', async () => {
     cluster.services = {
       pools: {
         async restoreStoragePool(request) {
@@ -279,7 +279,7 @@ describe('a pool that is closed to new volumes', () => {
       },
     }
 
-    const { code, stdout } = await cluster.run('pool restore n1/local')
+    const { code, stdout } = await cluster.run('pool resume n1/local')
     expect([code, stdout]).toEqual([0, 'pool/n1/local is used again\n'])
     expect(asked).toEqual([{ node: 'n1', name: 'local', dryRun: false }])
   })

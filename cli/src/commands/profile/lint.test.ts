@@ -24,11 +24,11 @@ afterAll(() => rm(directory, { recursive: true }))
 /** Without a coordinator, and without a file that names one. */
 async function lint(...files: string[]) {
   const terminal = createTestTerminal({ directory, homeDirectory: directory })
-  const code = await runCli(['profile', 'lint', ...files], terminal)
+  const code = await runCli(['profile', 'verify', ...files], terminal)
   return { code, ...terminal.output }
 }
 
-it('"profile lint" finds the base profile of "extends" among the given files, without needing a coordinator', async () => {
+it('"profile verify" finds the base profile of "extends" among the given files, without needing a coordinator', async () => {
   expect(await lint('rack-a.yaml', 'base.yaml')).toEqual({
     code: 0,
     stdout: 'profile/rack-a is valid, extends base\nprofile/base is valid\n',
@@ -36,7 +36,7 @@ it('"profile lint" finds the base profile of "extends" among the given files, wi
   })
 })
 
-it('"profile lint" warns if a base profile is not among the given files and no coordinator is reachable', async () => {
+it('"profile verify" warns if a base profile is not among the given files and no coordinator is reachable', async () => {
   const { code, stderr, stdout } = await lint('rack-a.yaml')
   expect([code, stdout]).toEqual([0, 'profile/rack-a is valid\n'])
   expect(stderr).toMatch(
@@ -44,7 +44,7 @@ it('"profile lint" warns if a base profile is not among the given files and no c
   )
 })
 
-it('"profile lint" reports the errors of all files together', async () => {
+it('"profile verify" reports the errors of all files together', async () => {
   const { code, stderr } = await lint('wrong.yaml', 'base.yaml', 'twice.yaml', 'none.yaml')
   expect([code, stderr]).toEqual([
     2,

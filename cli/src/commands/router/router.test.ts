@@ -44,8 +44,8 @@ beforeEach(() => {
 })
 
 it('"router create" sends the networks to connect, the external network and the floating IPs', async () => {
-  const line = 'router create edge --network lan --network db --exit public'
-  const { stdout } = await cluster.run(`${line} --floating web=192.0.2.9 --floating mail`)
+  const line = 'router create edge --network lan --network db --external-network public'
+  const { stdout } = await cluster.run(`${line} --floating-ip web=192.0.2.9 --floating-ip mail`)
   const floatingAddresses = [FLOATING, { virtualMachine: 'mail', address: '' }]
   const exit = { network: 'public', keepSources: false, floatingAddresses }
   expect(asked).toEqual([{ networks: ['lan', 'db'], exit, peers: [], routes: [] }])
@@ -57,14 +57,14 @@ it.each([
     '--network db',
     { networks: ['db'], exit: { network: 'public', floatingAddresses: [FLOATING] } },
   ],
-  ['--exit none', { networks: ['lan'], exit: undefined }],
+  ['--external-network none', { networks: ['lan'], exit: undefined }],
   ['--peer office', { networks: ['lan'], peers: ['office'] }],
   ['--keep-sources', { exit: { keepSources: true, floatingAddresses: [FLOATING] } }],
   ['--no-snat', { exit: { keepSources: true } }],
   ['--keep-sources --snat', { exit: { keepSources: false } }],
   ['--external-network=uplink', { exit: { network: 'uplink' } }],
   [
-    '--floating-ip a --floating b',
+    '--floating-ip a --floating-ip b',
     { exit: { floatingAddresses: [{ virtualMachine: 'a' }, { virtualMachine: 'b' }] } },
   ],
 ])('"router update %s" changes only the given fields', async (flags, spec) => {
@@ -73,7 +73,7 @@ it.each([
 })
 
 it('refuses a floating IP without an external network', async () => {
-  const { code, stderr } = await cluster.run('router create edge --network lan --floating web')
+  const { code, stderr } = await cluster.run('router create edge --network lan --floating-ip web')
   expect([code, stderr, asked]).toEqual([
     2,
     expect.stringContaining('require --external-network'),

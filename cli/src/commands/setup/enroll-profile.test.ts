@@ -27,7 +27,7 @@ describe('enrolling a node with an unknown hardware profile', () => {
       },
     }
 
-    const { code, stderr } = await cluster.run('node enroll 192.0.2.1 --profile dell')
+    const { code, stderr } = await cluster.run('node add 192.0.2.1 --agent-only --profile dell')
     expect([code, stderr]).toEqual([7, 'error: there is no hardware profile "dell"\n'])
   })
 })

@@ -183,7 +183,7 @@ describe('snapshot restore', () => {
     }
 
     const { stdout } = await cluster.run(
-      'snapshot restore monday --to copy --size 2GiB --replicas 2 -o name',
+      'snapshot restore monday --name copy --size 2GiB --replicas 2 -o name',
     )
 
     expect(asked).toEqual([

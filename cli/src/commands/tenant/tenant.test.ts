@@ -55,7 +55,7 @@ it('"tenant create" sends the quota and the allowed storage classes from its fla
   expect([wrong.code, wrong.stderr]).toEqual([2, expect.stringContaining('the form nvidia.com')])
 })
 
-it('"tenant quota" changes only the given limits', async () => {
+it('"tenant update" changes only the given limits', async () => {
   const asked: object[] = []
   cluster.services = {
     tenants: {
@@ -66,7 +66,7 @@ it('"tenant quota" changes only the given limits', async () => {
       },
     },
   }
-  await cluster.run('tenant quota shop --storage 2GiB --unbounded cpu')
+  await cluster.run('tenant update shop --storage 2GiB --unbounded cpu')
   expect(asked).toMatchObject([{ expectedResourceVersion: 7n, spec: { parent: 'root' } }])
 
   const { quota } = (asked as { readonly spec: { readonly quota: TenantResources } }[])[0]!.spec
@@ -84,7 +84,7 @@ it('"tenant show" prints a row with quota and usage for each resource type', asy
   expect(stdout).toMatch(/pods +9 +- +- +- +9/)
 })
 
-it('"tenant usage" prints a table by default, and CSV with --csv', async () => {
+it('"usage show" prints a table by default, and CSV with --csv', async () => {
   const row = {
     tenant: 'shop',
     day: '2026-12-24',
@@ -98,20 +98,20 @@ it('"tenant usage" prints a table by default, and CSV with --csv', async () => {
   cluster.services = {
     tenants: { listTenantUsage: async () => ({ usage: [row], nextPageToken: '' }) },
   }
-  expect((await cluster.run('tenant usage')).stdout).toMatch(/^shop +2026-12-24 +48.00 +96.50/m)
-  expect((await cluster.run('tenant usage shop --csv')).stdout).toBe(
+  expect((await cluster.run('usage show')).stdout).toMatch(/^shop +2026-12-24 +48.00 +96.50/m)
+  expect((await cluster.run('usage show shop --csv')).stdout).toBe(
     'tenant,day,cpuHours,memoryGibHours,storageGibHours:gold,storageGibHours,snapshotGibHours\r\n' +
       'shop,2026-12-24,48,96.5,240,24,0\r\n',
   )
 })
 
-it('"tenant usage --csv" puts the network traffic column after all storage class columns', async () => {
+it('"usage show --csv" puts the network traffic column after all storage class columns', async () => {
   const usage = ['gold', 'slow'].map((name) =>
     TenantUsage.fromPartial({ tenant: name, storageGibHours: { [name]: 1 }, sentBytes: GIB }),
   )
 
   cluster.services = { tenants: { listTenantUsage: async () => ({ usage, nextPageToken: '' }) } }
-  const [header, first] = (await cluster.run('tenant usage --csv')).stdout.split('\r\n')
+  const [header, first] = (await cluster.run('usage show --csv')).stdout.split('\r\n')
   expect(header).toMatch(/,storageGibHours:slow,sentBytes$/)
   expect(first).toBe('gold,,0,0,1,0,,1073741824')
 })

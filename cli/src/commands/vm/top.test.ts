@@ -48,8 +48,8 @@ const placed = (name: string, node: string) =>
 const linesOf = (text: string) => text.trim().split('\n')
 const namesIn = (text: string) => linesOf(text).map((line) => line.split(/\s+/)[0])
 
-it('"vm top" lists the busiest VMs first, and VMs without metrics last', async () => {
-  const { code, stdout } = await cluster.run('vm top')
+it('"vm metrics list" lists the busiest VMs first, and VMs without metrics last', async () => {
+  const { code, stdout } = await cluster.run('vm metrics list')
   expect(code).toBe(0)
   expect(namesIn(stdout)).toEqual(['NAME', 'web', 'db', 'idle', 'off'])
   expect(linesOf(stdout)[1]).toMatch(/^web +n2 +3\.50 +4 +512MiB +16GiB +0B\/s .* 10MiB\/s$/)
@@ -58,11 +58,11 @@ it('"vm top" lists the busiest VMs first, and VMs without metrics last', async (
   // Each host once.
   expect(askedNodes.sort()).toEqual(['n1', 'n2'])
 
-  const byDisk = await cluster.run('vm top --by disk --limit 1 -o name')
+  const byDisk = await cluster.run('vm metrics list --by disk --limit 1 -o name')
   expect(byDisk.stdout).toBe('vm/db\n')
 })
 
-it('"vm top" falls back to per-VM metrics if the user has no permission to read nodes', async () => {
+it('"vm metrics list" falls back to per-VM metrics if the user has no permission to read nodes', async () => {
   const last = (name: string, value: number) => {
     return {
       name,
@@ -87,13 +87,16 @@ it('"vm top" falls back to per-VM metrics if the user has no permission to read 
     },
   }
 
-  const { stdout } = await cluster.run('vm top --limit 1 -o json')
+  const { stdout } = await cluster.run('vm metrics list --limit 1 -o json')
   expect(JSON.parse(stdout).machines).toMatchObject([{ name: 'db', use: { cpus: 1.5 } }])
 })
 
-it('"vm top --watch" runs until --timeout expires, and exits with 0', async () => {
+it('"vm metrics list --watch" runs until --timeout expires, and exits with 0', async () => {
   // The timeout also limits connecting. It must end before the refresh after 15 s.
-  const { code, stdout } = await cluster.run('vm top --watch --limit 1 --timeout 10s -o json')
+  const { code, stdout } = await cluster.run(
+    'vm metrics list --watch --limit 1 --timeout 10s -o json',
+  )
+
   expect(code).toBe(0)
   expect(JSON.parse(stdout).machines).toMatchObject([{ name: 'web', use: { cpus: 3.5 } }])
 })

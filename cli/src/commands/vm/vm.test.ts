@@ -121,7 +121,7 @@ describe('vm create', () => {
       'vm create web --cpu 8 --memory 64GiB --dedicated --hugepages 1GiB --numa single ' +
         '--device 10de:1eb8=2 --device a.example/gpu --node-selector tier=gold ' +
         '--exclude-node n9 --toleration gpu=yes:NoSchedule --toleration spare ' +
-        '--spread web:rack:4 --pack db:zone --apart-from vm=old --near tenant=t1:rack --pinned',
+        '--spread web:rack:4 --pack db:zone --anti-affinity vm=old --affinity tenant=t1:rack --pinned',
     )
 
     const { compute, rules } = askedSpec()
@@ -168,7 +168,7 @@ describe('vm create', () => {
     ['vm create web --memory 1GiB', 'specify --cpu and --memory'],
     ['vm create web --cpu 1 --memory 1GiB --disk 1GiB,size=2', 'unknown disk option "size"'],
     ['vm create web --cpu 1 --memory 1GiB --volume data,rw', 'is not name or name,ro'],
-    ['vm create web --cpu 1 --memory 1GiB --apart-from host=a', 'is not vm=name, volume=name'],
+    ['vm create web --cpu 1 --memory 1GiB --anti-affinity host=a', 'is not vm=name, volume=name'],
     ['vm create web --cpu 1 --memory 1GiB --spread a:rack:0', '"0" is not a positive integer'],
     ['vm create web --cpu 1 --memory 1GiB --pack a:rack:2', 'has too many parts'],
     ['vm create web --cpu 1 --memory 1GiB --device a=0', 'is not resource=count'],
@@ -339,7 +339,7 @@ describe('other vm commands', () => {
     ['vm start web', { runPolicy: RunPolicy.RUN_POLICY_ALWAYS }, /\nweb +Starting +n1/],
     ['vm stop web', { runPolicy: RunPolicy.RUN_POLICY_HALTED }, /\nweb +Starting/],
     ['vm stop web --dry-run', { dryRun: true }, /^vm\/web would be stopped\n$/],
-    ['vm move web --to n2', { toNode: 'n2', allowRestart: false }, /\nweb +Starting/],
+    ['vm migrate web --to n2', { toNode: 'n2', allowRestart: false }, /\nweb +Starting/],
     ['vm delete web', { keepVolumes: false }, /^vm\/web deleted, with volume\/web-root\n$/],
     ['vm delete web --force', { force: true }, /^vm\/web deleted/],
     ['vm delete web --keep-volumes --dry-run', { keepVolumes: true }, /^vm\/web would be deleted/],
@@ -391,7 +391,7 @@ describe('other vm commands', () => {
     }
   })
 
-  it('"vm move" and "vm delete" wait until KubeVirt has finished, unless --no-wait is given', async () => {
+  it('"vm migrate" and "vm delete" wait until KubeVirt has finished, unless --no-wait is given', async () => {
     const engine = { name: 'KubeVirt', phase, node: 'n1' }
     const vm = sampleVm('web', { status: { engine } })
     const step = { resourceVersion: 9n, virtualMachine: vm }
@@ -421,10 +421,10 @@ describe('other vm commands', () => {
 
     cluster.services.operations = { getOperation: async () => ({ operation }) }
 
-    const moved = await run('vm move web')
+    const moved = await run('vm migrate web')
     expect(moved.stdout).toMatch(/\nweb +Starting +n2 /)
     expect(moved.stderr).toBe('vm/web moved to n2 in 7s\n')
-    expect((await run('vm move web --no-wait')).stdout).toMatch(/\nweb +Starting +n1 /)
+    expect((await run('vm migrate web --no-wait')).stdout).toMatch(/\nweb +Starting +n1 /)
     expect((await run('vm delete web')).stdout).toBe('vm/web deleted\n')
     expect((await run('vm delete web --no-wait')).stdout).toBe('vm/web is being deleted\n')
   })
@@ -466,7 +466,7 @@ describe('volume create with rules', () => {
     }
     await run(
       'volume create data --size 1GiB --replicas 2 --spread-by rack:2 --no-tie-breaker ' +
-        '--apart-from volume=old --tenant t1 --no-wait',
+        '--anti-affinity volume=old --tenant t1 --no-wait',
     )
     expect(asked).toMatchObject([
       {

@@ -50,10 +50,13 @@ function moving(phase: OperationPhase): void {
   }
 }
 
-describe('volume move', () => {
+describe('volume replica migrate', () => {
   it("waits for the operation and shows the volume's new nodes", async () => {
     moving(OPERATION_PHASE_SUCCEEDED)
-    const { code, stdout } = await cluster.run('volume move data --from n1 --to n4 --no-headers')
+    const { code, stdout } = await cluster.run(
+      'volume replica migrate data --node n1 --to n4 --no-headers',
+    )
+
     expect(code).toBe(0)
     expect(stdout).toContain('n2,n4')
     expect(asked).toEqual([
@@ -71,7 +74,7 @@ describe('volume move', () => {
 
   it('prints the reason and exits with 6 when the move fails', async () => {
     moving(OPERATION_PHASE_FAILED)
-    const { code, stderr } = await cluster.run('volume move data --from n1')
+    const { code, stderr } = await cluster.run('volume replica migrate data --node n1')
     expect(code).toBe(6)
     expect(stderr).toContain('operation "op-1" has ended: Failed')
     expect(stderr).toContain('n4: no DRBD')
@@ -79,13 +82,16 @@ describe('volume move', () => {
 
   it('returns immediately with --no-wait', async () => {
     moving(OPERATION_PHASE_RUNNING)
-    const { code, stdout } = await cluster.run('volume move data --from n1 --no-wait -o json')
+    const { code, stdout } = await cluster.run(
+      'volume replica migrate data --node n1 --no-wait -o json',
+    )
+
     expect(code).toBe(0)
     expect(JSON.parse(stdout)).toMatchObject({ operation: 'op-1' })
   })
 
   it('requires the source node', async () => {
-    const { code, stderr } = await cluster.run('volume move data')
+    const { code, stderr } = await cluster.run('volume replica migrate data')
     expect([code, stderr.includes('--node')]).toEqual([2, true])
   })
 })

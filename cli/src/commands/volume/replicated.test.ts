@@ -310,7 +310,7 @@ describe('volume replica, resolve, clone, resync and verify', () => {
       /^volume\/data discarded the changes of n2$/m,
     ],
     [
-      'volume clone data --to copy --size 30GiB --label a=b --class safe',
+      'volume clone data --name copy --size 30GiB --label a=b --class safe',
       {
         volume: 'data',
         name: 'copy',
@@ -324,12 +324,17 @@ describe('volume replica, resolve, clone, resync and verify', () => {
       /20GiB/,
     ],
     [
-      'volume resync data --pause --priority 5 --dry-run',
-      { volume: 'data', paused: true, priority: 5, dryRun: true },
-      /^volume\/data copies would be held, of priority 5$/m,
+      'volume sync suspend data --dry-run',
+      { volume: 'data', paused: true, priority: undefined, dryRun: true },
+      /^volume\/data copies would be held$/m,
     ],
     [
-      'volume resync data --resume',
+      'volume sync update data --priority 5',
+      { volume: 'data', paused: undefined, priority: 5, dryRun: false },
+      /^volume\/data copies are of priority 5$/m,
+    ],
+    [
+      'volume sync resume data',
       { volume: 'data', paused: false, priority: undefined, dryRun: false },
       /^volume\/data copies are not held$/m,
     ],
@@ -355,8 +360,8 @@ describe('volume replica, resolve, clone, resync and verify', () => {
     },
   )
 
-  it('"volume resync" without a volume lists the resync queue, and the total bytes left', async () => {
-    const { stdout, stderr } = await cluster.run('volume resync', { clock })
+  it('"volume sync list" without a volume lists the resync queue, and the total bytes left', async () => {
+    const { stdout, stderr } = await cluster.run('volume sync list', { clock })
     expect(stdout).toBe(
       [
         'VOLUME  FROM  TO  STATE      LEFT     RATE  DONE    PRIORITY',
@@ -367,7 +372,7 @@ describe('volume replica, resolve, clone, resync and verify', () => {
     expect(stderr).toBe('7.5GiB left in total\n')
   })
 
-  it.each(['volume resync --pause', 'volume resync data --pause --resume'])(
+  it.each(['volume sync suspend', 'volume sync update data'])(
     '"%s" is refused with a usage error',
     async (line) => expect((await cluster.run(line)).code).toBe(2),
   )

@@ -28,7 +28,7 @@ function run(...args: Parameters<FakeCluster['run']>) {
   return cluster.run(...args)
 }
 
-describe('volume resize', () => {
+describe('volume update', () => {
   const growing = (actualSizeBytes: bigint) =>
     sampleVolume('data', {
       spec: { sizeBytes: 2n ** 31n, replicas: 1 },
@@ -46,7 +46,7 @@ describe('volume resize', () => {
 
   it('waits until every replica has the new size', async () => {
     resizing([WATCH_TYPE_MODIFIED, growing(2n ** 31n)])
-    const { code, stdout } = await run('volume resize data --size 2GiB -o json')
+    const { code, stdout } = await run('volume update data --size 2GiB -o json')
     expect(code).toBe(0)
     expect(JSON.parse(stdout)).toMatchObject({
       operation: 'op-1',
@@ -56,7 +56,7 @@ describe('volume resize', () => {
 
   it('exits with 6 when the operation is cancelled', async () => {
     resizing([WATCH_TYPE_MODIFIED, sampleVolume()])
-    const { code, stderr } = await run('volume resize data --size 2GiB')
+    const { code, stderr } = await run('volume update data --size 2GiB')
     expect([code, stderr]).toEqual([6, 'error: growing volume "data" was cancelled\n'])
   })
 })

@@ -102,7 +102,7 @@ export async function startKeelson(
     for (const container of await startNodePlugin(node)) starting.defer(container.stop)
   }
 
-  await ask(`node witness ${WITNESS}`)
+  await ask(`node update ${WITNESS} --role witness`)
   serveSharedDisks(cluster, nodes)
 
   await applyShippedRbac(first)

@@ -76,7 +76,7 @@ describe('placement policy', () => {
     expect(code).toBe(0)
   })
 
-  it('"policy set" accepts short failure domain names such as "rack" in the file, as the --domain flag does', async () => {
+  it('"policy set" accepts short failure domain names such as "rack" in the file, as the --failure-domain flag does', async () => {
     let asked: unknown
     cluster.services = {
       placement: {
@@ -103,7 +103,7 @@ describe('placement policy', () => {
       },
     }
 
-    for (const verb of ['show', 'history']) {
+    for (const verb of ['show', 'list']) {
       const { code, stderr } = await cluster.run(`placement policy ${verb}`)
       expect([code, stderr]).toEqual([7, expect.stringContaining('policy show --effective')])
     }
@@ -132,7 +132,7 @@ describe('placement policy', () => {
       },
     }
 
-    const { stdout } = await cluster.run('placement policy history --no-headers')
+    const { stdout } = await cluster.run('placement policy list --no-headers')
     expect(stdout.split('\n').map((line) => line.trim().split(' ')[0])).toEqual(['5', '4', ''])
   })
 

@@ -176,8 +176,8 @@ describe('placement rebalance apply', () => {
 describe('placement rebalance show, pause, resume', () => {
   it.each([
     ['placement rebalance show', 'Phase:             Done', { operation: '' }],
-    ['placement rebalance pause', 'operation/op-1 pauses', { operation: '', dryRun: false }],
-    ['placement rebalance pause op-1 --dry-run', 'would pause', { dryRun: true }],
+    ['placement rebalance suspend', 'operation/op-1 pauses', { operation: '', dryRun: false }],
+    ['placement rebalance suspend op-1 --dry-run', 'would pause', { dryRun: true }],
     ['placement rebalance resume', 'operation/op-1 resumed', { operation: '', dryRun: false }],
   ])('"%s" sends the matching request, and prints "%s"', async (line, expected, request) => {
     serve(OPERATION_PHASE_RUNNING)
