@@ -35,7 +35,7 @@ describe('commands in the manual', () => {
     expect(rejected).toEqual([])
   })
 
-  it.each(['volume grow', 'volume list --colour', 'volume resize db --size big'])(
+  it.each(['volume grow', 'volume list --colour', 'volume update db --size big'])(
     'fail the check if they are invalid, such as "%s"',
     async (command) => {
       const [words = []] = commandsOf(`Run \`keelson ${command}\`.`)

@@ -38,11 +38,9 @@ function recordBelow(prefix: string, command: Verb | VerbGroup): RecordedCommand
 }
 
 function flagSpellings(flags: Flags): string[] {
-  return Object.entries(flags).flatMap(([key, { alias, name, negatable, placeholder, short }]) => {
+  return Object.entries(flags).flatMap(([key, { alias, negatable, placeholder, short }]) => {
     const long = key.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)
-    const names = [long, alias, name, negatable && `no-${long}`]
-      .filter(Boolean)
-      .map((one) => `--${one}`)
+    const names = [long, alias, negatable && `no-${long}`].filter(Boolean).map((one) => `--${one}`)
     if (short) names.push(`-${short}`)
 
     return names.map((one) => (placeholder === '' ? one : `${one}=`))

@@ -1,20 +1,15 @@
-/** Tenant-scoped names with the store and the CLI of 0.2.0. */
+/** Tenant-scoped names with the store of 0.2.0. */
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { gunzipSync } from 'node:zlib'
 import { expect, it } from 'vitest'
-import { createTestTerminal } from '../../cli/src/testing/index.ts'
 import { OWNED_KINDS } from '../../coordinator/src/kinds/index.ts'
 import { deriveDesiredState } from '../../coordinator/src/nodes/dispatch/index.ts'
 import { RECORD_SCHEMAS } from '../../coordinator/src/state/index.ts'
 import { createMemoryStore, readAll, restoreBackup } from '../../coordinator/src/store/index.ts'
-import { startCluster as startWithCli } from '../manifests/cluster.ts'
 import { temporaryDirectory } from '../programs/index.ts'
 import { type Records, startCluster } from '../requests/cluster.ts'
 import { network, nic, vm } from '../requests/examples.ts'
-import { hasCommit, releasedCli } from './released-cli.ts'
-
-const RELEASE = '0a26d5ac'
 
 /** The recorded cluster, as it is once all coordinators are upgraded. */
 async function upgradedRecords(): Promise<Records> {
@@ -72,40 +67,3 @@ it('resource and device names from 0.2.0 still refer to the same objects after a
     'exists with other parameters',
   )
 })
-
-it.skipIf(!hasCommit(RELEASE))(
-  'the CLI of 0.2.0 manages objects that share their names',
-  async () => {
-    await using directory = await temporaryDirectory()
-    const run = await releasedCli(RELEASE, directory.path)
-    await using cluster = await startWithCli()
-
-    async function ok(line: string): Promise<string> {
-      const terminal = createTestTerminal({ env: { KEELSON_CONFIG: cluster.config } })
-      expect(await run(line.split(' '), terminal), `${line}: ${terminal.output.stderr}`).toBe(0)
-      return terminal.output.stdout
-    }
-
-    await ok('pool create local --node sim-a-01 --kind FILE_THIN --path /pool')
-
-    for (const tenant of ['shop', 'bank']) {
-      await ok(`tenant create ${tenant}`)
-      await ok(`network create lan --subnet 10.1.0.0/24 --tenant ${tenant}`)
-      await ok(`volume create data --size 1GiB --label owner=${tenant} --tenant ${tenant}`)
-      await ok(`vm create web --cpu 1 --memory 1GiB --volume data --network lan --tenant ${tenant}`)
-    }
-
-    const { token } = JSON.parse(
-      await ok('cluster token create --user ada --role admin --tenant shop -o json'),
-    )
-
-    expect(await ok(`vm list -o name --token ${token}`)).toBe('vm/web\n')
-    await ok(`vm stop web --token ${token}`)
-    await ok('vm delete bank/web')
-
-    // It deletes by the listed names, which must not mean the administrator's volume.
-    await ok('volume create data --size 1GiB')
-    await ok('volume delete -l owner=bank --yes')
-    expect(await ok('volume list -o name')).toBe('volume/data\nvolume/shop/data\n')
-  },
-)

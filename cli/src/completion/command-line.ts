@@ -2,9 +2,9 @@
  * Parses a partial command line to find what can be completed at the cursor, using the parser's own
  * command tables.
  */
-import { findFlag, GLOBAL_FLAGS, spellingsOf, withCurrentName } from '../program/index.ts'
+import { findFlag, flagName, GLOBAL_FLAGS } from '../program/index.ts'
 import type { Completion, Flag, Flags, Noun, Verb, VerbGroup } from '../verb/index.ts'
-import { isGroup, isListed } from '../verb/index.ts'
+import { isGroup } from '../verb/index.ts'
 
 /** A word that could stand at the cursor. */
 export interface CompletionCandidate {
@@ -37,9 +37,8 @@ export async function readCursorContext(
   nouns: readonly Noun[],
 ): Promise<CursorContext> {
   const joined = joinAssignments(words)
-  const typed = await withCurrentName(joined.words.slice(0, -1), nouns, { partial: true })
   const walk = createWalk(nouns)
-  for (const word of typed) await walk.take(word)
+  for (const word of joined.words.slice(0, -1)) await walk.take(word)
   const last = joined.words.at(-1) ?? ''
   const place = placeOf(last, walk)
 
@@ -112,12 +111,7 @@ function createWalk(nouns: readonly Noun[]): Walk {
     expected() {
       if (position === Number.POSITIVE_INFINITY) return { kind: 'nothing' }
 
-      const below =
-        content === undefined
-          ? nouns
-          : isGroup(content)
-            ? content.verbs.filter(isListed)
-            : undefined
+      const below = content === undefined ? nouns : isGroup(content) ? content.verbs : undefined
       if (below) {
         return {
           kind: 'words',
@@ -169,10 +163,10 @@ function valuePlace(
 }
 
 function flagWords(flags: Flags): ExpectedAtCursor {
-  const candidates = Object.entries(flags).flatMap(([key, flag]) => {
-    const [{ long }] = spellingsOf(key, flag)
+  const candidates = Object.entries(flags).map(([key, flag]) => {
+    const long = flagName(key)
     const word = flag.negatable && flag.absent !== false ? `--no-${long}` : `--${long}`
-    return flag.hidden ? [] : { word, summary: flag.summary }
+    return { word, summary: flag.summary }
   })
 
   const aliases = Object.values(flags).flatMap(({ alias, summary }) =>

@@ -8,15 +8,7 @@ import {
 import { ifFound } from '@keelson/shared/errors'
 import type { View } from '../output/index.ts'
 import { outcomeView, type Resource, rowView } from '../resource/index.ts'
-import {
-  choice,
-  defineVerb,
-  hidden,
-  optionalArguments,
-  type Session,
-  toggle,
-  type Verb,
-} from '../verb/index.ts'
+import { choice, defineVerb, optionalArguments, type Session, type Verb } from '../verb/index.ts'
 import { withArticle } from './article.ts'
 import { chosenNames, getOne, runForEachResource, selectionFlags } from './select.ts'
 
@@ -49,12 +41,11 @@ export function waitVerb<R extends ResourceName>(definition: Resource<R>): Verb 
         ...choice(choices, `${choices.join(', ')} (default: ${usual})`),
         placeholder: 'state',
       },
-      gone: hidden(toggle('the same as --for deleted')),
       ...selectionFlags,
     },
     examples: [`${noun} wait ${example} --timeout 5m`, `${noun} wait ${example} --for deleted`],
     async run({ args, flags, session }) {
-      const state = flags.gone ? 'deleted' : (flags.for ?? usual)
+      const state = flags.for ?? usual
       const names = await chosenNames(session, definition, args.name, flags.selector)
       const { get, item: field } = contractOf(resource)
 

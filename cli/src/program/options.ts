@@ -3,22 +3,13 @@ import { KeelsonError } from '@keelson/shared/errors'
 import { type Command, Option } from 'commander'
 import { usageError } from '../errors/index.ts'
 import type { Flags } from '../verb/index.ts'
-import { type FlagSpelling, flagName, spellingsOf } from './flag-names.ts'
+import { type FlagSpelling, flagName, spellingOf } from './flag-names.ts'
 
-/** Adds every spelling of the flags. Parsing appends warnings about their values to `warnings`. */
+/** Adds the flags. Parsing appends warnings about their values to `warnings`. */
 export function addFlags(command: Command, flags: Flags, warnings: string[] = []): void {
   for (const [key, flag] of Object.entries(flags)) {
-    if (flag.negatable) {
-      addNegatable(command, flagName(key), flag)
-      continue
-    }
-
-    for (const [index, spelling] of spellingsOf(key, flag).entries()) {
-      const option = optionOf(spelling, flag, warnings)
-      // All spellings share one value.
-      option.attributeName = () => key
-      command.addOption(option.hideHelp(index > 0 || flag.hidden === true))
-    }
+    if (flag.negatable) addNegatable(command, flagName(key), flag)
+    else command.addOption(optionOf(spellingOf(key, flag), flag, warnings))
   }
 }
 

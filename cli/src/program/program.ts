@@ -6,16 +6,8 @@
 import { Argument, Command, CommanderError } from 'commander'
 import { usageError } from '../errors/index.ts'
 import type { TextStream } from '../terminal/index.ts'
-import {
-  isGroup,
-  isListed,
-  type Noun,
-  type Session,
-  type Verb,
-  type VerbGroup,
-} from '../verb/index.ts'
-import { spellingsOf } from './flag-names.ts'
-import { withCurrentName } from './former-commands.ts'
+import { isGroup, type Noun, type Session, type Verb, type VerbGroup } from '../verb/index.ts'
+import { flagName } from './flag-names.ts'
 import { GLOBAL_FLAGS, type Globals, resolveGlobalFlags } from './global-flags.ts'
 import { headingOf, introduction, WITHOUT_ALIASES } from './help.ts'
 import { addFlags } from './options.ts'
@@ -50,8 +42,7 @@ export async function runProgram(words: readonly string[], options: ProgramOptio
   }
 
   try {
-    const current = await withCurrentName(rewriteHelp(words), options.nouns)
-    await program.parseAsync(current, { from: 'user' })
+    await program.parseAsync(rewriteHelp(words), { from: 'user' })
   } catch (error) {
     if (!(error instanceof CommanderError)) throw error
     if (error.exitCode === 0 || error.code === 'commander.help') return
@@ -82,7 +73,7 @@ function beginningWith(program: Command, words: readonly string[]): string[] {
     const known = commands.find((command) => command.name() === word)
     if (!known) return commands.map((one) => one.name()).filter((name) => name.startsWith(word))
 
-    commands = known.createHelp().visibleCommands(known)
+    commands = known.commands
   }
 
   return []
@@ -140,10 +131,7 @@ function fill(command: Command, content: Verb | VerbGroup, open: () => Session):
   for (const each of content.verbs) {
     const below = child(command, each.name, each.summary)
     fill(below, each, open)
-
-    // A group that is hidden as a whole lists its verbs to whoever asks for it by name.
-    const hidden = isListed(content) && !isListed(each)
-    command.addCommand(below.helpGroup(headingOf(content, each.name)), { hidden })
+    command.addCommand(below.helpGroup(headingOf(content, each.name)))
   }
 
   command.addHelpText('after', '\n<verb> --help shows its flags and examples.')
@@ -175,7 +163,7 @@ function fillVerb(command: Command, verb: Verb, open: () => Session): void {
     for (const [name, flag] of Object.entries(verb.flags ?? {})) {
       if (flag.required && given[name] === undefined) {
         throw usageError(
-          `required option '--${spellingsOf(name, flag)[0].long} <${flag.placeholder}>' not specified`,
+          `required option '--${flagName(name)} <${flag.placeholder}>' not specified`,
         )
       }
     }
@@ -186,7 +174,7 @@ function fillVerb(command: Command, verb: Verb, open: () => Session): void {
 
     const session = open()
     // Checked first, so that nothing is changed by a command whose result cannot be printed.
-    if (session.format === 'csv' && (verb.name !== 'list' || flags.watch || flags.follow)) {
+    if (session.format === 'csv' && (verb.name !== 'list' || flags.watch)) {
       throw usageError('-o csv works only with list commands, and not with --watch')
     }
 

@@ -3,8 +3,7 @@ import { runCli } from '../app/index.ts'
 import { nouns } from '../commands/index.ts'
 import { createTestTerminal } from '../testing/index.ts'
 import { listedCommands } from '../verb/index.ts'
-import { spellingsOf } from './flag-names.ts'
-import { FORMER_COMMANDS, withCurrentName } from './former-commands.ts'
+import { spellingOf } from './flag-names.ts'
 import { COMMON_FLAGS, VERBS } from './vocabulary.ts'
 
 const loaded = await Promise.all(
@@ -12,11 +11,12 @@ const loaded = await Promise.all(
 )
 
 const commands = loaded.flat()
-const paths = commands.map(([path]) => path)
 const flags = commands.flatMap(([path, verb]) =>
-  Object.entries(verb.flags ?? {})
-    .filter(([, flag]) => !flag.hidden)
-    .map(([key, flag]) => ({ path, value: flag.placeholder, ...spellingsOf(key, flag)[0] })),
+  Object.entries(verb.flags ?? {}).map(([key, flag]) => ({
+    path,
+    value: flag.placeholder,
+    ...spellingOf(key, flag),
+  })),
 )
 
 async function helpOf(...words: string[]): Promise<string> {
@@ -55,41 +55,9 @@ describe("the CLI's list of standard verbs and common flags", () => {
   })
 })
 
-it('the help lists everyday commands first, and hides the old names of renamed commands and flags', async () => {
+it('the help lists everyday commands first', async () => {
   for (const words of [[], ['vm'], ['node'], ['cluster']]) {
     const headings = (await helpOf(...words)).match(/^(?!Options)\w[\w ]+:$/gm)
     expect(headings?.[0]).toBe('Everyday commands:')
   }
-
-  expect(await helpOf('node')).not.toMatch(/^ {2}(enroll|witness|restore|list\|)/m)
-  expect(await helpOf('vm', 'clone')).not.toContain('--to ')
-})
-
-describe('renamed commands', () => {
-  it.each(Object.entries(FORMER_COMMANDS))(
-    'the old name "%s" maps to the existing command "%s"',
-    (former, current) => {
-      expect(paths).toContain(current)
-      expect(paths).not.toContain(former)
-    },
-  )
-
-  it.each([
-    ['-o json vm --context move move web', 'vm migrate -o json --context move web'],
-    ['vm show move', 'vm show move'],
-    ['vm ssh web -- vm move', 'vm ssh web -- vm move'],
-    ['image catalog -o wide', 'image catalog list -o wide'],
-    ['image catalog -o wide list', 'image catalog -o wide list'],
-    ['node hardware n1', 'node hardware show n1'],
-    ['node hardware show n1', 'node hardware show n1'],
-    ['node hardware show --section cpu', 'node hardware show show --section cpu'],
-    ['vm rescue --image disable web', 'vm rescue enable --image disable web'],
-    ['vm rescue disable --image debian', 'vm rescue enable disable --image debian'],
-    ['vm rescue disable web', 'vm rescue disable web'],
-    ['vm rescue --help', 'vm rescue --help'],
-    ['placement explain', 'vm explain --help'],
-    ['placement explain node', 'placement explain node'],
-  ])('the command line "%s" is interpreted as "%s"', async (line, expected) => {
-    expect(await withCurrentName(line.split(' '), nouns)).toEqual(expected.split(' '))
-  })
 })

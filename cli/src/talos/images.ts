@@ -58,7 +58,7 @@ export function parseInstaller(image: string): Installer {
 
 /** What an upgrade changes. The node keeps what is undefined. */
 export interface UpgradeChoice {
-  readonly to: TalosVersion | undefined
+  readonly talosVersion: TalosVersion | undefined
   readonly schematic: string | undefined
   readonly image: Installer | undefined
 }
@@ -87,7 +87,7 @@ function factoryInstaller(machine: TalosMachine, choice: UpgradeChoice): Install
   }
 
   const flavor = `${platform}-installer${secureBoot ? '-secureboot' : ''}`
-  const { tag } = choice.to ?? machine.version
+  const { tag } = choice.talosVersion ?? machine.version
   return parseInstaller(`${factory}/${flavor}/${schematic ?? schematicOf([]).id}:${tag}`)
 }
 
@@ -116,7 +116,9 @@ export function requireExtensions({ extensions }: TalosMachine, needed: readonly
   if (missing.length === 0) return
 
   const kept = extensions.length > 0 ? `, and keep ${extensions.join(', ')} in the schematic` : ''
-  refuse(`its image lacks ${missing.join(' and ')}; use talos schematic and talos upgrade${kept}`)
+  refuse(
+    `its image lacks ${missing.join(' and ')}; use talos schematic render and talos upgrade${kept}`,
+  )
 }
 
 function refuse(problem: string): never {

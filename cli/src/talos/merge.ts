@@ -139,6 +139,6 @@ function requireSettings(kept: YAMLMap, wanted: YAMLMap, { kinds }: TalosRole): 
   if (settings.every((setting) => setting.test(content))) return
   throw new KeelsonError(
     'FAILED_PRECONDITION',
-    `machine.files has its own ${path}; add the settings that talos patch prints for that file`,
+    `machine.files has its own ${path}; add the settings that talos patch render prints for that file`,
   )
 }

@@ -1,6 +1,6 @@
 /**
  * Declares and parses typed flags, such as sizes, durations and labels. A flag's long name is its
- * key in the command's definition, in kebab-case, unless it is `renamed`.
+ * key in the command's definition, in kebab-case.
  */
 import {
   checkLabels,
@@ -22,10 +22,6 @@ export interface Flag<T> {
   readonly short?: string
   /** For a negatable switch: a second long name of the positive form, without dashes. */
   readonly alias?: string
-  /** The long name of a flag that was `renamed`. */
-  readonly name?: string
-  /** Kept for scripts, and left out of help and completion. */
-  readonly hidden?: true
   readonly required: boolean
   /** A switch that `--no-…` turns off. */
   readonly negatable: boolean
@@ -256,14 +252,4 @@ export function optionalToggle(
 export function required<T>(flag: Flag<T>): Flag<Exclude<T, undefined>> {
   // A required flag is never absent, so the verb never gets `undefined`.
   return { ...flag, required: true } as Flag<Exclude<T, undefined>>
-}
-
-/** The same flag under a new long name. Its key and its own short form stay as hidden spellings. */
-export function renamed<T>(name: string, flag: Flag<T>): Flag<T> {
-  return { ...flag, name }
-}
-
-/** The same flag, left out of help and completion. */
-export function hidden<T>(flag: Flag<T>): Flag<T> {
-  return { ...flag, hidden: true }
 }

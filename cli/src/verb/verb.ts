@@ -28,8 +28,6 @@ export interface Verb<A extends Arguments = Arguments, F extends Flags = Flags> 
   readonly name: string
   /** Other tools' words for it. The help does not list them. */
   readonly aliases?: readonly string[]
-  /** Kept for scripts, and left out of help and completion. */
-  readonly hidden?: true
   /** One line, without a full stop. */
   readonly summary: string
   /** What the summary leaves open, in sentences. */
@@ -74,16 +72,11 @@ export function defineGroup(name: string, summary: string, verbs: readonly Verb[
   return { name, summary, verbs }
 }
 
-/** Whether help and completion offer it. */
-export function isListed(command: Verb | VerbGroup): boolean {
-  return isGroup(command) ? command.verbs.some(isListed) : !command.hidden
-}
-
-/** The listed commands at or below `path`, each with its own path. */
+/** The commands at or below `path`, each with its own path. */
 export function listedCommands(path: string, command: Verb | VerbGroup): [string, Verb][] {
   if (!isGroup(command)) return [[path, command]]
 
-  return command.verbs.filter(isListed).flatMap((one) => listedCommands(`${path} ${one.name}`, one))
+  return command.verbs.flatMap((one) => listedCommands(`${path} ${one.name}`, one))
 }
 
 /** Whether it has verbs below it. */

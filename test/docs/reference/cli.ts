@@ -1,7 +1,7 @@
 /** The CLI reference: the output of --help for every command. */
 import assert from 'node:assert'
 import { nouns } from '@keelson/cli/commands'
-import { COMMON_FLAGS, FORMER_COMMANDS, runProgram, VERBS } from '@keelson/cli/program'
+import { COMMON_FLAGS, runProgram, VERBS } from '@keelson/cli/program'
 import { listedCommands, type Noun } from '@keelson/cli/verb'
 import { anchorOf } from '../markdown.ts'
 import { code, escapeText, fenced, type Page, table } from './page.ts'
@@ -76,12 +76,6 @@ function vocabularyPage(): Page {
           code(short ? `-${short}, --${long}` : `--${long}`),
           meaning,
         ]),
-      ),
-      '## Former names',
-      'These commands keep working under their former names, with the same flags, output and exit codes.',
-      table(
-        ['Former name', 'Current name'],
-        Object.entries(FORMER_COMMANDS).map((names) => names.map((name) => code(name))),
       ),
     ],
   }

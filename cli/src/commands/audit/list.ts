@@ -11,7 +11,6 @@ import {
   choice,
   defineVerb,
   durationMs,
-  renamed,
   text,
   toggle,
   valueFlag,
@@ -48,7 +47,7 @@ export const list = defineVerb({
     after: valueFlag('sequence', 'start after this entry; 0 starts at the oldest', parseSequence),
     before: valueFlag('sequence', 'end before this entry', parseSequence),
     limit: wholeNumber('count', 'maximum number of entries (default: 100)', [1, 1_000]),
-    follow: renamed('watch', toggle('stream new entries until interrupted', { short: 'f' })),
+    watch: toggle('stream new entries until interrupted'),
   },
   examples: [
     'audit list',
@@ -57,8 +56,8 @@ export const list = defineVerb({
     'audit list --after 0 --watch -o json',
   ],
   async run({ flags, session }) {
-    const { after, before, follow, outcome, since } = flags
-    if (follow && before !== undefined) {
+    const { after, before, outcome, since, watch } = flags
+    if (watch && before !== undefined) {
       throw usageError('--watch and --before are mutually exclusive')
     }
 
@@ -77,7 +76,7 @@ export const list = defineVerb({
 
     const page = await readPage(session, request)
     if (after) warnOfGap(session, after, page)
-    if (follow) return followEntries(session, request, page)
+    if (watch) return followEntries(session, request, page)
 
     const { entries, lastSequence, more } = page
     await session.print({

@@ -17,7 +17,6 @@ import {
   labels,
   mutationFlags,
   optionalArgument,
-  renamed,
   type Session,
   safeRetryFlags,
   text,
@@ -43,7 +42,7 @@ export const restore = defineVerb({
     'restores the newest backup of every VM and volume that does not exist.',
   args: { name: optionalArgument('name of the backup', 'backup') },
   flags: {
-    to: renamed('name', text('name', "name of the new volume or VM (default: the source's name)")),
+    name: text('name', "name of the new volume or VM (default: the source's name)"),
     disk: text('name', 'restore only this disk of a VM, to a volume'),
     inPlace: toggle("overwrite the disks of the backup's VM, after taking a snapshot"),
     restart: toggle('with --in-place, shut a running VM down first and start it afterward'),
@@ -71,15 +70,26 @@ export const restore = defineVerb({
   ],
   async run({ args: { name }, flags, session }) {
     if (flags.all === (name !== undefined)) throw usageError('name a backup, or pass --all')
-    if (flags.all && (flags.to || flags.disk)) throw usageError('--all excludes --name and --disk')
+
+    if (flags.all && (flags.name || flags.disk)) {
+      throw usageError('--all excludes --name and --disk')
+    }
 
     if (!flags.all && (flags.includeDeleted || flags.prefer)) {
       throw usageError('--include-deleted and --prefer need --all')
     }
 
     if (flags.inPlace) {
-      const { class: storageClass, disk, label, pool, replicas, start, to } = flags
-      const forNewVm = [to, disk, start, storageClass, pool, replicas, ...Object.keys(label ?? {})]
+      const { class: storageClass, disk, label, pool, replicas, start } = flags
+      const forNewVm = [
+        flags.name,
+        disk,
+        start,
+        storageClass,
+        pool,
+        replicas,
+        ...Object.keys(label ?? {}),
+      ]
       if (name === undefined || forNewVm.some(Boolean)) {
         throw usageError(
           '--in-place excludes --all, and the flags that describe a new volume or VM',
@@ -100,7 +110,7 @@ export const restore = defineVerb({
         : [inTenant(flags.tenant, name)]
 
     const request = {
-      name: flags.to ?? '',
+      name: flags.name ?? '',
       disk: flags.disk ?? '',
       storageClass: flags.class ?? '',
       pool: flags.pool ?? '',

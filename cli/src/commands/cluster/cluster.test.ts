@@ -102,7 +102,7 @@ describe('cluster verify', () => {
   })
 })
 
-describe('cluster backup', () => {
+describe('cluster backup create', () => {
   const sending = (...pieces: (string | KeelsonError)[]) => {
     cluster.services = {
       cluster: {
@@ -121,7 +121,7 @@ describe('cluster backup', () => {
 
   it('writes all chunks to a file that only its owner can read', async () => {
     sending('one ', 'two')
-    const { code, stdout } = await cluster.run('cluster backup whole.backup')
+    const { code, stdout } = await cluster.run('cluster backup create whole.backup')
     expect([code, stdout]).toEqual([0, 'whole.backup written: 7B (7 bytes), revision 42\n'])
     expect(await readFile(path('whole.backup'), 'utf8')).toBe('one two')
     expect((await stat(path('whole.backup'))).mode & 0o777).toBe(0o600)
@@ -130,9 +130,9 @@ describe('cluster backup', () => {
   it('overwrites an existing backup file only with --force', async () => {
     await writeFile(path('old.backup'), 'old')
     sending('new')
-    expect((await cluster.run('cluster backup old.backup')).code).toBe(6)
+    expect((await cluster.run('cluster backup create old.backup')).code).toBe(6)
     expect(await readFile(path('old.backup'), 'utf8')).toBe('old')
-    expect((await cluster.run('cluster backup old.backup --force')).code).toBe(0)
+    expect((await cluster.run('cluster backup create old.backup --force')).code).toBe(0)
     expect(await readFile(path('old.backup'), 'utf8')).toBe('new')
   })
 
@@ -145,7 +145,7 @@ describe('cluster backup', () => {
       await writeFile(path('kept.backup'), 'kept')
       sending(...pieces)
 
-      const { code, stderr } = await cluster.run('cluster backup kept.backup --force')
+      const { code, stderr } = await cluster.run('cluster backup create kept.backup --force')
       expect([code, stderr]).toEqual([1, expect.stringContaining(message)])
       expect(await readFile(path('kept.backup'), 'utf8')).toBe('kept')
       await expect(stat(path('kept.backup.partial'))).rejects.toThrow('ENOENT')
@@ -154,7 +154,7 @@ describe('cluster backup', () => {
 
   it('reports a file that cannot be written', async () => {
     sending('x')
-    const { code, stderr } = await cluster.run('cluster backup nowhere/x.backup')
+    const { code, stderr } = await cluster.run('cluster backup create nowhere/x.backup')
     expect([code, stderr]).toEqual([1, expect.stringContaining('cannot write nowhere/x.backup')])
   })
 })
@@ -229,53 +229,5 @@ describe('tokens', () => {
 
     const tried = await cluster.run('cluster join-token delete 77 --dry-run')
     expect(tried.stdout).toBe('joinToken/77 would be deleted\n')
-  })
-})
-
-describe('cluster replication', () => {
-  const settings = {
-    heal: false,
-    healAfterMs: 7_200_000n,
-    healMaximumOfflinePercent: 34,
-    resyncsPerNode: 4,
-    resyncPaused: false,
-    evacuateFailingDisks: true,
-  }
-
-  it('the set command sends the given settings, and prints the resulting settings', async () => {
-    const asked: object[] = []
-    cluster.services = {
-      replication: {
-        async updateReplicationSettings(request) {
-          asked.push({ ...request })
-          return { settings }
-        },
-      },
-    }
-
-    const { stdout } = await cluster.run('cluster replication set --heal off --heal-after 2h')
-    expect(asked).toEqual([
-      {
-        heal: false,
-        healAfterMs: 7_200_000n,
-        healMaximumOfflinePercent: undefined,
-        resyncsPerNode: undefined,
-        resyncPaused: undefined,
-        dryRun: false,
-        evacuateFailingDisks: undefined,
-      },
-    ])
-    expect(stdout).toBe(
-      [
-        'Lost replicas:                are not replaced',
-        'After a node is offline for:  120m',
-        'Unless offline nodes exceed:  34% of all nodes',
-        'Pools on failing disks:       are evacuated',
-        'Concurrent resyncs per node:  4',
-        'Copying:                      enabled',
-        '',
-      ].join('\n'),
-    )
-    expect((await cluster.run('cluster replication set')).code).toBe(2)
   })
 })

@@ -10,7 +10,6 @@ import { deletions } from './deletions.ts'
 import { joinToken } from './join-token/index.ts'
 import { recover, rotateEtcdCa, shutdown, start, upgrade } from './lifecycle/index.ts'
 import { oidc } from './oidc.ts'
-import { replication } from './replication/index.ts'
 import { restore } from './restore.ts'
 import { settings } from './settings.ts'
 import { status } from './status.ts'
@@ -36,7 +35,6 @@ export const cluster: VerbGroup = {
     restore,
     deletions,
     settings,
-    replication,
     transitEncryption,
     vmEngine,
     vmDefaults,

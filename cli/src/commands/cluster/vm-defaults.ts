@@ -1,7 +1,7 @@
-/** `keelson cluster vm-defaults`: show the defaults for new VMs, or set their CPU model. */
+/** `keelson cluster vm-defaults`: show the defaults for new VMs. */
 import { GetVmDefaultsResponse, VirtualMachineServiceService } from '@keelson/shared/api'
 import { describe, size, type View, yesNo } from '../../output/index.ts'
-import { defineVerb, mutationFlags, required, text, type VerbGroup } from '../../verb/index.ts'
+import { defineVerb, type VerbGroup } from '../../verb/index.ts'
 
 const show = defineVerb({
   name: 'show',
@@ -11,37 +11,11 @@ const show = defineVerb({
   async run({ session }) {
     const client = await session.client()
     const response = await client.call(VirtualMachineServiceService.getVmDefaults, {})
-    await session.print(defaultsView(response, false))
+    await session.print(defaultsView(response))
   },
 })
 
-const set = defineVerb({
-  name: 'set',
-  hidden: true,
-  summary: 'change the defaults for new VMs',
-  description:
-    'With "baseline", a new VM gets the newest CPU model that all its eligible nodes support, ' +
-    'so it can live-migrate between them. Existing VMs keep their model.',
-  flags: {
-    cpuModel: required(text('name', 'baseline, host-model, host-passthrough or a model name')),
-    ...mutationFlags,
-  },
-  examples: [
-    'cluster vm-defaults set --cpu-model baseline',
-    'cluster vm-defaults set --cpu-model host-model --dry-run',
-  ],
-  async run({ flags: { cpuModel, dryRun }, session }) {
-    const client = await session.client()
-    const response = await client.call(VirtualMachineServiceService.setVmDefaults, {
-      cpuModel,
-      dryRun,
-    })
-
-    await session.print(defaultsView(response, dryRun))
-  },
-})
-
-function defaultsView(response: GetVmDefaultsResponse, dryRun: boolean): View {
+function defaultsView(response: GetVmDefaultsResponse): View {
   return {
     json: GetVmDefaultsResponse.toJSON(response),
     names: ['cluster/vm-defaults'],
@@ -63,7 +37,6 @@ function defaultsView(response: GetVmDefaultsResponse, dryRun: boolean): View {
           : []),
       ])
 
-      if (dryRun) to.line('Dry run: nothing was changed.')
       return to.text()
     },
   }
@@ -72,5 +45,5 @@ function defaultsView(response: GetVmDefaultsResponse, dryRun: boolean): View {
 export const vmDefaults: VerbGroup = {
   name: 'vm-defaults',
   summary: 'show the defaults for new VMs',
-  verbs: [show, set],
+  verbs: [show],
 }

@@ -1,8 +1,8 @@
-/** `keelson cluster vm-engine`: show or set whether libvirt or KubeVirt runs new VMs. */
+/** `keelson cluster vm-engine`: show whether libvirt or KubeVirt runs new VMs. */
 import { GetVmEngineResponse, VirtualMachineServiceService } from '@keelson/shared/api'
 import { describe, type View } from '../../output/index.ts'
 import { requireResponseField } from '../../resource/index.ts'
-import { argument, defineVerb, mutationFlags, type VerbGroup } from '../../verb/index.ts'
+import { defineVerb, type VerbGroup } from '../../verb/index.ts'
 
 const show = defineVerb({
   name: 'show',
@@ -14,32 +14,11 @@ const show = defineVerb({
       virtualMachine: '',
     })
 
-    await session.print(engineView(response, false))
+    await session.print(engineView(response))
   },
 })
 
-const set = defineVerb({
-  name: 'set',
-  hidden: true,
-  summary: 'choose the engine for new VMs',
-  description:
-    'With "auto", the default, KubeVirt runs new VMs if the Kubernetes layer reports it ' +
-    'installed, and libvirt otherwise. Existing VMs keep their engine.',
-  args: { engine: argument('auto, libvirt or kubevirt', ['auto', 'libvirt', 'kubevirt']) },
-  flags: mutationFlags,
-  examples: ['cluster vm-engine set libvirt', 'cluster vm-engine set auto --dry-run'],
-  async run({ args, flags: { dryRun }, session }) {
-    const client = await session.client()
-    const response = await client.call(VirtualMachineServiceService.setVmEngine, {
-      setting: args.engine,
-      dryRun,
-    })
-
-    await session.print(engineView(response, dryRun))
-  },
-})
-
-function engineView(response: GetVmEngineResponse, dryRun: boolean): View {
+function engineView(response: GetVmEngineResponse): View {
   const { engine, kubevirtInstalled, setting } = requireResponseField(response.status, 'VM engine')
   return {
     json: GetVmEngineResponse.toJSON(response),
@@ -56,7 +35,6 @@ function engineView(response: GetVmEngineResponse, dryRun: boolean): View {
         to.line('New VMs will not start until KubeVirt and the Kubernetes layer are installed.')
       }
 
-      if (dryRun) to.line('Dry run: nothing was changed.')
       return to.text()
     },
   }
@@ -65,5 +43,5 @@ function engineView(response: GetVmEngineResponse, dryRun: boolean): View {
 export const vmEngine: VerbGroup = {
   name: 'vm-engine',
   summary: 'show whether libvirt or KubeVirt runs new VMs',
-  verbs: [show, set],
+  verbs: [show],
 }

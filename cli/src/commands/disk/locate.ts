@@ -3,7 +3,7 @@ import { DiskServiceService, LocateDiskResponse } from '@keelson/shared/api'
 import { usageError } from '../../errors/index.ts'
 import { duration } from '../../output/index.ts'
 import { outcomeView, requireResponseField, subjectOf } from '../../resource/index.ts'
-import { argument, defineVerb, durationMs, renamed, toggle } from '../../verb/index.ts'
+import { argument, defineVerb, durationMs, toggle } from '../../verb/index.ts'
 import { diskKind, parseDisk } from './kind.ts'
 import { waitForTask } from './task.ts'
 
@@ -16,17 +16,17 @@ export const locate = defineVerb({
   description: 'The node turns the LED off when the duration ends.',
   args: { disk: argument('disk as node/disk, such as n1/sdb', 'disk') },
   flags: {
-    for: renamed('duration', durationMs('how long the LED stays on (default: 10m, at most 1d)')),
+    duration: durationMs('how long the LED stays on (default: 10m, at most 1d)'),
     off: toggle('turn the LED off'),
   },
   examples: ['disk locate n1/sdb', 'disk locate n1/sdb --duration 1h', 'disk locate n1/sdb --off'],
   async run({ args, flags, session }) {
-    if (flags.off && flags.for !== undefined) {
-      throw usageError('--for and --off are mutually exclusive')
+    if (flags.off && flags.duration !== undefined) {
+      throw usageError('--duration and --off are mutually exclusive')
     }
 
     const client = await session.client()
-    const periodMs = flags.off ? 0 : (flags.for ?? DEFAULT_MS)
+    const periodMs = flags.off ? 0 : (flags.duration ?? DEFAULT_MS)
     const periodSeconds = Math.ceil(periodMs / 1_000)
     const asked = parseDisk(args.disk)
     const response = await client.call(DiskServiceService.locateDisk, { ...asked, periodSeconds })

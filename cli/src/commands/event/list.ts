@@ -3,7 +3,7 @@ import { EventServiceService, ListEventsResponse } from '@keelson/shared/api'
 import { usageError } from '../../errors/index.ts'
 import { renderTable } from '../../output/index.ts'
 import { listJson } from '../../resource/index.ts'
-import { defineVerb, renamed, texts, toggle, wholeNumber } from '../../verb/index.ts'
+import { defineVerb, texts, toggle, wholeNumber } from '../../verb/index.ts'
 import { eventColumns, eventName, groupColumns } from './columns.ts'
 import { followEvents } from './follow.ts'
 
@@ -20,7 +20,7 @@ export const list = defineVerb({
     warnings: toggle('only warnings'),
     limit: wholeNumber('count', 'maximum number of events (default: 100)', [1, 1_000]),
     grouped: toggle('collapse consecutive identical events into one with a count'),
-    follow: renamed('watch', toggle('stream new events until interrupted', { short: 'f' })),
+    watch: toggle('stream new events until interrupted'),
   },
   examples: [
     'event list',
@@ -30,8 +30,8 @@ export const list = defineVerb({
     'event list --watch -o json',
   ],
   async run({ flags, session }) {
-    const { follow, grouped } = flags
-    if (follow && grouped) throw usageError('--watch and --grouped are mutually exclusive')
+    const { grouped, watch } = flags
+    if (watch && grouped) throw usageError('--watch and --grouped are mutually exclusive')
 
     const client = await session.client()
     const [subject = '', ...subjects] = flags.subject
@@ -42,7 +42,7 @@ export const list = defineVerb({
       newestFirst: false,
       pageSize: flags.limit ?? 0,
     })
-    if (follow) return followEvents(session, filter, response)
+    if (watch) return followEvents(session, filter, response)
 
     const { events } = response
     await session.print({

@@ -43,7 +43,7 @@ export const create = defineVerb({
     from: text('url|file', 'HTTP or HTTPS URL (administrators only), or a local file', {
       complete: 'file',
     }),
-    fromCatalog: text('name', 'entry of "image catalog" (default: the image\'s name)'),
+    fromCatalog: text('name', 'entry of "image catalog list" (default: the image\'s name)'),
     fromVolume: text('name', 'volume to copy, as it is now', { complete: 'volume' }),
     sha256: text('sum', 'expected SHA-256 checksum of the file'),
     sha512: text('sum', 'expected SHA-512 checksum of the file'),

@@ -19,7 +19,7 @@ const SMALLEST_BYTES = 2n ** 20n
 export const imageDiskFlags = {
   image: text(
     'name',
-    'image for the first disk; one from "image catalog" is imported on first use',
+    'image for the first disk; one from "image catalog list" is imported on first use',
     {
       complete: 'image',
     },

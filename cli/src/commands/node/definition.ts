@@ -59,7 +59,7 @@ export const nodeDefinition: Resource<'Node'> = {
     view: withLosses,
   },
   manifest: {
-    madeBy: 'node enroll',
+    madeBy: 'node add',
     changes: {
       profile: (name, profile = '') => ({
         method: NodeServiceService.updateNode,

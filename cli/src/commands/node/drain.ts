@@ -16,8 +16,7 @@ import { outcomeView, rowView } from '../../resource/index.ts'
 import {
   argument,
   defineVerb,
-  durationMs,
-  hidden,
+  type Invocation,
   mutationFlags,
   optionalArguments,
   type Session,
@@ -30,9 +29,21 @@ import {
 import { drainView, finishDrain } from '../drain-view.ts'
 import { setSchedulable } from './cordon.ts'
 import { nodeKind } from './kind.ts'
-import { supportsMaintenance } from './maintenance-mode.ts'
 import { describeSteps, requireNoBlockers } from './maintenance-view.ts'
 import { nodesOrRack } from './targets.ts'
+
+/** The arguments of `node drain` and `node maintenance enable`. */
+export const drainArgs = { nodes: optionalArguments('names of the nodes', 'node') }
+
+/** The flags that they share. */
+export const drainFlags = {
+  rack: text('name', 'select all nodes in this rack'),
+  plan: text('id', 'run exactly the plan with this ID from a dry run, or fail'),
+  bandwidth: sizeBytes('bandwidth limit in bytes per second, such as 100MiB', 'rate'),
+  concurrency: wholeNumber('count', 'maximum concurrent moves per node (default: 2)', [1, 64]),
+  ...mutationFlags,
+  ...waitFlags,
+}
 
 /** `node drain`. */
 export const drain = defineVerb({
@@ -44,17 +55,8 @@ export const drain = defineVerb({
     'restart; cancelling its operation lets running moves finish. Exits with 4 if something ' +
     'cannot be moved. Use node resume to end the drain. For a short outage, use node ' +
     'maintenance instead.',
-  args: { nodes: optionalArguments('names of the nodes', 'node') },
-  flags: {
-    rack: text('name', 'select all nodes in this rack'),
-    keepReplicas: hidden(toggle('the same as node maintenance enable')),
-    for: hidden(durationMs('with --keep-replicas: the same as its --duration')),
-    plan: text('id', 'run exactly the plan with this ID from a dry run, or fail'),
-    bandwidth: sizeBytes('bandwidth limit in bytes per second, such as 100MiB', 'rate'),
-    concurrency: wholeNumber('count', 'maximum concurrent moves per node (default: 2)', [1, 64]),
-    ...mutationFlags,
-    ...waitFlags,
-  },
+  args: drainArgs,
+  flags: drainFlags,
   examples: [
     'node drain n1 --dry-run',
     'node drain n1 --plan drain-3f2a91c0',
@@ -62,75 +64,62 @@ export const drain = defineVerb({
     'node drain n1 --no-wait',
     'node drain --rack a --dry-run',
   ],
-  async run({ args, flags: { concurrency = 0, dryRun, rack, wait, ...flags }, session }) {
-    const names = await nodesOrRack(session, args.nodes, rack)
-    if (names.length > 1 && flags.plan !== undefined) {
-      throw usageError(`--plan applies to one node, but ${names.length} are selected`)
-    }
-
-    const mode = await modeOf(session, names, flags)
-    if (names.length > 1 && dryRun) return planDrains(session, names, flags.keepReplicas)
-
-    const client = await session.client()
-    // None of them takes what leaves another.
-    if (names.length > 1) {
-      for (const name of names) await setSchedulable(client, name, false, false)
-    }
-
-    const drains: Drained[] = []
-    for (const name of names) {
-      const request = {
-        name,
-        concurrency,
-        dryRun,
-        ...mode,
-        planId: flags.plan,
-        bandwidthBytesPerSecond: flags.bandwidth,
-      }
-
-      const drain = await client.call(NodeServiceService.drainNode, request)
-      const json = DrainNodeResponse.toJSON(drain)
-      drains.push({ name, drain, view: drainView(`node/${name}`, drain, json, dryRun) })
-    }
-
-    await session.print(together(drains.map(({ view }) => view)))
-
-    const failures: KeelsonError[] = []
-    for (const { drain, name } of drains) {
-      await finishDrain(session, `node/${name}`, drain, wait && !dryRun).catch((error) => {
-        if (!(error instanceof KeelsonError) || drains.length === 1) throw error
-
-        failures.push(error)
-      })
-    }
-
-    const [first, ...others] = failures
-    if (first) {
-      throw new KeelsonError(first.code, first.message, {
-        details: [...first.details, ...others.map(({ message }) => message)],
-        ...(first.reason && { reason: first.reason }),
-      })
-    }
-  },
+  run: (invocation) => drainNodes(invocation, {}),
 })
 
-/** The request's fields for maintenance mode; none for a full drain. */
-async function modeOf(
-  session: Session,
-  [name = '']: readonly string[],
-  flags: { readonly keepReplicas: boolean; readonly for: number | undefined },
-): Promise<Pick<DrainNodeRequest, 'keepReplicas' | 'maintenanceSeconds'>> {
-  if (!flags.keepReplicas && flags.for !== undefined) {
-    throw usageError('--for requires --keep-replicas')
+/** Drains the selected nodes. `mode` has the request's fields for maintenance mode, or none. */
+export async function drainNodes(
+  { args: { nodes }, flags, session }: Invocation<typeof drainArgs, typeof drainFlags>,
+  mode: Pick<DrainNodeRequest, 'keepReplicas' | 'maintenanceSeconds'>,
+): Promise<void> {
+  const { concurrency = 0, dryRun, rack, wait } = flags
+  const names = await nodesOrRack(session, nodes, rack)
+  if (names.length > 1 && flags.plan !== undefined) {
+    throw usageError(`--plan applies to one node, but ${names.length} are selected`)
   }
 
-  if (!flags.keepReplicas) return {}
+  if (names.length > 1 && dryRun) return planDrains(session, names, mode.keepReplicas === true)
 
-  if (!(await supportsMaintenance(await session.client(), name))) {
-    throw new KeelsonError('UNIMPLEMENTED', '--keep-replicas needs coordinator 0.4.0 or later')
+  const client = await session.client()
+  // None of them takes what leaves another.
+  if (names.length > 1) {
+    for (const name of names) await setSchedulable(client, name, false, false)
   }
 
-  return { keepReplicas: true, maintenanceSeconds: Math.ceil((flags.for ?? 0) / 1_000) }
+  const drains: Drained[] = []
+  for (const name of names) {
+    const request = {
+      name,
+      concurrency,
+      dryRun,
+      ...mode,
+      planId: flags.plan,
+      bandwidthBytesPerSecond: flags.bandwidth,
+    }
+
+    const drain = await client.call(NodeServiceService.drainNode, request)
+    const json = DrainNodeResponse.toJSON(drain)
+    drains.push({ name, drain, view: drainView(`node/${name}`, drain, json, dryRun) })
+  }
+
+  await session.print(together(drains.map(({ view }) => view)))
+
+  const failures: KeelsonError[] = []
+  for (const { drain, name } of drains) {
+    await finishDrain(session, `node/${name}`, drain, wait && !dryRun).catch((error) => {
+      if (!(error instanceof KeelsonError) || drains.length === 1) throw error
+
+      failures.push(error)
+    })
+  }
+
+  const [first, ...others] = failures
+  if (first) {
+    throw new KeelsonError(first.code, first.message, {
+      details: [...first.details, ...others.map(({ message }) => message)],
+      ...(first.reason && { reason: first.reason }),
+    })
+  }
 }
 
 interface Drained {

@@ -4,15 +4,7 @@ import { usageError } from '../../errors/index.ts'
 import { printMetrics, toPeriodSeconds } from '../../noun/index.ts'
 import { describe } from '../../output/index.ts'
 import { requireResponseField } from '../../resource/index.ts'
-import {
-  argument,
-  choices,
-  defineVerb,
-  durationMs,
-  renamed,
-  text,
-  toggle,
-} from '../../verb/index.ts'
+import { argument, choices, defineVerb, durationMs, text, toggle } from '../../verb/index.ts'
 import { printDeviations } from '../profile/deviations.ts'
 import { describeHardware, printDifferences, printTimeline, SECTIONS } from './hardware/index.ts'
 
@@ -36,7 +28,7 @@ export const hardware = defineVerb({
       { complete: 'node' },
     ),
     history: toggle('show the history of hardware changes'),
-    readings: renamed('metrics', toggle('show metrics such as memory and load for the last hour')),
+    metrics: toggle('show metrics such as memory and load for the last hour'),
     since: durationMs('with --history or --metrics: time range to show'),
   },
   examples: [
@@ -51,12 +43,12 @@ export const hardware = defineVerb({
     'node hardware show n1 -o json',
   ],
   async run({ args: { name }, flags, session }) {
-    const { diff, history, readings, section, since } = flags
-    if ([diff !== undefined, history, readings].filter(Boolean).length > 1) {
+    const { diff, history, metrics, section, since } = flags
+    if ([diff !== undefined, history, metrics].filter(Boolean).length > 1) {
       throw usageError('use only one of --diff, --history and --metrics')
     }
 
-    if (since !== undefined && !history && !readings) {
+    if (since !== undefined && !history && !metrics) {
       throw usageError('--since requires --history or --metrics')
     }
 
@@ -65,7 +57,7 @@ export const hardware = defineVerb({
     if (history) return printTimeline(session, section, name, since)
 
     const client = await session.client()
-    if (readings) {
+    if (metrics) {
       const query = { node: name, nameFilter: '', periodSeconds: toPeriodSeconds(since ?? HOUR_MS) }
       const answer = await client.call(NodeServiceService.getReadings, query)
       return printMetrics(session, answer, since ?? HOUR_MS)

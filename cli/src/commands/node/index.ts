@@ -2,7 +2,7 @@
 
 import { defineNoun, metricsVerbs } from '../../noun/index.ts'
 import { defineGroup } from '../../verb/index.ts'
-import { add, enroll } from '../setup/index.ts'
+import { add } from '../setup/index.ts'
 import { confirmOff } from './confirm-off.ts'
 import { cordon, uncordon } from './cordon.ts'
 import { nodeDefinition } from './definition.ts'
@@ -16,8 +16,8 @@ import { reboot } from './reboot.ts'
 import { revoke } from './revoke.ts'
 import { taint } from './taint.ts'
 import { unenroll } from './unenroll.ts'
+import { update } from './update.ts'
 import { upgrade } from './upgrade.ts'
-import { update, witness } from './witness.ts'
 
 export const node = defineNoun(
   'manage nodes: enrollment, hardware, labels, maintenance',
@@ -29,7 +29,6 @@ export const node = defineNoun(
     exportHardware,
     taint,
     update,
-    witness,
     cordon,
     uncordon,
     maintenance,
@@ -39,8 +38,6 @@ export const node = defineNoun(
     confirmOff,
     power,
     add,
-    // The same as `node add --agent-only`.
-    { ...enroll, hidden: true },
     upgrade,
     unenroll,
     revoke,

@@ -1,26 +1,27 @@
 /** `keelson node maintenance`: a drain that moves only VMs and NAT gateways, and its end. */
-import { defineGroup, durationMs, renamed, type Verb } from '../../verb/index.ts'
+import { defineGroup, defineVerb, durationMs, type Verb } from '../../verb/index.ts'
 import { canReboot } from './can-reboot.ts'
-import { drain, restore } from './drain.ts'
+import { drainArgs, drainFlags, drainNodes, restore } from './drain.ts'
 
-const enable: Verb = {
-  ...drain,
+const enable = defineVerb({
   name: 'enable',
   summary: 'move VMs and NAT gateways off nodes, and leave their replicas in place',
   description:
     'The nodes are cordoned, and can then be rebooted or powered off. Exits with 4 if ' +
     'something cannot be moved.',
+  args: drainArgs,
   flags: {
-    ...drain.flags,
-    for: renamed(
-      'duration',
-      durationMs('how long replicas wait for the node before they are rebuilt (default: 2h)'),
+    ...drainFlags,
+    duration: durationMs(
+      'how long replicas wait for the node before they are rebuilt (default: 2h)',
     ),
   },
   examples: ['node maintenance enable n1', 'node maintenance enable n1 --duration 4h --dry-run'],
-  run: ({ args, flags, session }) =>
-    drain.run({ args, flags: { ...flags, keepReplicas: true }, session }),
-}
+  run(invocation) {
+    const maintenanceSeconds = Math.ceil((invocation.flags.duration ?? 0) / 1_000)
+    return drainNodes(invocation, { keepReplicas: true, maintenanceSeconds })
+  },
+})
 
 const disable: Verb = {
   ...restore,

@@ -26,7 +26,7 @@ export async function addressOfNode(session: Session, name: string): Promise<Ssh
   const address = node?.status?.address
   if (address) return { host: address }
   throw new KeelsonError('NOT_FOUND', `no SSH address is known for node "${name}"`, {
-    details: ['run keelson node enroll ssh://… to record it'],
+    details: ['run keelson node add --agent-only ssh://… to record it'],
   })
 }
 

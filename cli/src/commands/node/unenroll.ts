@@ -105,7 +105,7 @@ export function requireExpectedNode(found: SurveyedAgent, name: string, clusterI
     'FAILED_PRECONDITION',
     `the server at the SSH address of node "${name}" is ${other}`,
     {
-      details: [`run keelson node enroll ssh://… to update the address of ${name}`],
+      details: [`run keelson node add --agent-only ssh://… to update the address of ${name}`],
     },
   )
 }

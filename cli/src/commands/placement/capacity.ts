@@ -17,7 +17,7 @@ import { usageError } from '../../errors/index.ts'
 import { readDocument } from '../../files/index.ts'
 import { type Column, describe, type View } from '../../output/index.ts'
 import { listJson } from '../../resource/index.ts'
-import { defineVerb, type Flag, renamed, text } from '../../verb/index.ts'
+import { defineVerb, type Flag, text } from '../../verb/index.ts'
 import { FLAVOR_HELP, parseFlavor, parseVmDemand, parseVolumeDemand } from './flavor.ts'
 import { expandLabelAlias } from './label.ts'
 
@@ -55,10 +55,7 @@ export const capacity = defineVerb({
     flavors: text('path', 'YAML file with a list of flavors, or a mapping of names to flavors', {
       complete: 'file',
     }),
-    domain: renamed(
-      'failure-domain',
-      text('label', 'failure domain: rack (the default), zone or a node label'),
-    ),
+    failureDomain: text('label', 'failure domain: rack (the default), zone or a node label'),
     selector: text('selector', 'only nodes with matching labels, such as "tier=gold"', {
       short: 'l',
     }),
@@ -78,10 +75,10 @@ export const capacity = defineVerb({
         : await readFlavors(flags.flavors, session.terminal.directory)),
     ]
 
-    const domain = expandLabelAlias(flags.domain ?? 'rack')
+    const domain = expandLabelAlias(flags.failureDomain ?? 'rack')
     if (domain === '') {
       throw usageError(
-        'node failures are always counted; --domain needs a wider failure domain, such as rack',
+        'node failures are always counted; --failure-domain needs a wider failure domain, such as rack',
       )
     }
 
@@ -92,7 +89,7 @@ export const capacity = defineVerb({
       labelSelector: flags.selector ?? '',
     })
 
-    await session.print(capacityView(response, (flags.domain ?? 'rack').toUpperCase()))
+    await session.print(capacityView(response, (flags.failureDomain ?? 'rack').toUpperCase()))
   },
 })
 

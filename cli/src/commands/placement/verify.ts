@@ -11,7 +11,7 @@ import {
 import { KeelsonError } from '@keelson/shared/errors'
 import { type Column, describe, enumLabel, type Tone, type View } from '../../output/index.ts'
 import { listJson } from '../../resource/index.ts'
-import { defineVerb, renamed, text, texts, toggle, wholeNumber } from '../../verb/index.ts'
+import { defineVerb, text, texts, toggle, wholeNumber } from '../../verb/index.ts'
 import { expandLabelAlias, shortLabel } from './label.ts'
 import { shortageColumns } from './shortage.ts'
 
@@ -29,9 +29,9 @@ export const verify = defineVerb({
     'Without --failure-domain, checks the guarantees in the placement policies. Exits with 4 if a VM ' +
     'or volume could not recover from the loss of a domain. Nothing is changed.',
   flags: {
-    domain: renamed(
-      'failure-domain',
-      texts('label', 'failure domain: node, rack, zone or a node label; may be repeated'),
+    failureDomain: texts(
+      'label',
+      'failure domain: node, rack, zone or a node label; may be repeated',
     ),
     losses: wholeNumber(
       'count',
@@ -49,7 +49,7 @@ export const verify = defineVerb({
   async run({ flags, session }) {
     const client = await session.client()
     const response = await client.call(PlacementServiceService.verifyGuarantees, {
-      guarantees: flags.domain.map((name) => ({
+      guarantees: flags.failureDomain.map((name) => ({
         failureDomain: expandLabelAlias(name),
         losses: flags.losses ?? 1,
         mode: GuaranteeMode.GUARANTEE_MODE_WARN,

@@ -40,7 +40,7 @@ const show: Verb = defineVerb({
   },
 })
 
-/** `platform kubeconfig`. */
+/** `platform kubeconfig show`. */
 export const kubeconfig: VerbGroup = defineGroup('kubeconfig', show.summary, [show])
 
 /** Any control plane node that answers. Raises FAILED_PRECONDITION without one. */

@@ -12,7 +12,7 @@ import { isImageCopy } from '@keelson/shared/model'
 import { usageError } from '../../errors/index.ts'
 import { listAll } from '../../noun/index.ts'
 import { outcomeView } from '../../resource/index.ts'
-import { argument, defineVerb, renamed, required, type Session, text } from '../../verb/index.ts'
+import { argument, defineVerb, required, type Session, text } from '../../verb/index.ts'
 import { waitForOperation } from '../operation/index.ts'
 import { migrationFlags } from '../volume/index.ts'
 
@@ -29,7 +29,7 @@ export const migrate = defineVerb({
     'Cached images in the pool are deleted.',
   args: { name: argument('name of the pool on all nodes, or NODE/NAME', 'pool') },
   flags: {
-    to: renamed('pool', required(text('name', 'new pool', { complete: 'pool' }))),
+    pool: required(text('name', 'new pool', { complete: 'pool' })),
     ...migrationFlags,
   },
   examples: [
@@ -37,7 +37,7 @@ export const migrate = defineVerb({
     'pool migrate n1/plain --pool vault --class secure --dry-run',
   ],
   async run({ args: { name }, flags, session }) {
-    if (name.split('/').at(-1) === flags.to) throw usageError('--pool must name another pool')
+    if (name.split('/').at(-1) === flags.pool) throw usageError('--pool must name another pool')
 
     const client = await session.client()
     const migrated: string[] = []
@@ -56,7 +56,7 @@ export const migrate = defineVerb({
           VolumeServiceService.migrateVolume,
           {
             volume: qualifiedName || volume,
-            pool: flags.to,
+            pool: flags.pool,
             replicas: 0,
             encrypted: false,
             nodes: [],
@@ -81,7 +81,7 @@ export const migrate = defineVerb({
     }
 
     const count = `${migrated.length} of ${migrated.length + refusals.length} volumes`
-    const outcome = `${flags.dryRun ? 'would have' : 'has'} ${count} migrated to ${flags.to}`
+    const outcome = `${flags.dryRun ? 'would have' : 'has'} ${count} migrated to ${flags.pool}`
     if (refusals.length > 0) {
       throw new KeelsonError('FAILED_PRECONDITION', `pool "${name}" ${outcome}`, {
         details: refusals,

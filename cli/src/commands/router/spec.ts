@@ -6,7 +6,6 @@ import {
   type ListChange,
   optionalToggle,
   orNone,
-  renamed,
   repeated,
   text,
   texts,
@@ -17,19 +16,13 @@ export const specFlags = {
   network: texts('name|none', 'network to attach to the router; may be repeated', {
     complete: 'network',
   }),
-  exit: renamed(
-    'external-network',
-    text('name|none', 'external VLAN or flat network for the NAT gateway', {
-      complete: 'network',
-    }),
-  ),
-  floating: renamed(
-    'floating-ip',
-    repeated(
-      'vm[=address]|none',
-      'assign a floating IP to a VM (default: the next free address); may be repeated',
-      orNone(parseFloating),
-    ),
+  externalNetwork: text('name|none', 'external VLAN or flat network for the NAT gateway', {
+    complete: 'network',
+  }),
+  floatingIp: repeated(
+    'vm[=address]|none',
+    'assign a floating IP to a VM (default: the next free address); may be repeated',
+    orNone(parseFloating),
   ),
   peer: texts(
     'name|none',
@@ -52,8 +45,8 @@ export const specFlags = {
 
 export interface SpecValues {
   readonly network: readonly string[]
-  readonly exit: string | undefined
-  readonly floating: ListChange<FloatingAddress>
+  readonly externalNetwork: string | undefined
+  readonly floatingIp: ListChange<FloatingAddress>
   readonly keepSources: boolean | undefined
   readonly peer: readonly string[]
   readonly route: ListChange<StaticRoute>
@@ -61,14 +54,14 @@ export interface SpecValues {
 
 /** The spec with what the flags say changed. Raises INVALID_ARGUMENT for what does not fit it. */
 export function changedSpec(spec: RouterSpec, flags: SpecValues): RouterSpec {
-  const { exit, floating, keepSources, network, peer } = flags
+  const { externalNetwork, floatingIp, keepSources, network, peer } = flags
   const peers = changedList(peer, spec.peers)
   const networks = changedList(network, spec.networks)
   const routes = changedList(flags.route, spec.routes)
-  const through = exit ?? spec.exit?.network ?? 'none'
+  const through = externalNetwork ?? spec.exit?.network ?? 'none'
   if (through === 'none') {
-    if (changedList(floating).length > 0 || keepSources !== undefined) {
-      throw usageError('floating IPs and SNAT settings require --external-network (--exit)')
+    if (changedList(floatingIp).length > 0 || keepSources !== undefined) {
+      throw usageError('floating IPs and SNAT settings require --external-network')
     }
 
     return { networks, exit: undefined, peers, routes }
@@ -81,7 +74,7 @@ export function changedSpec(spec: RouterSpec, flags: SpecValues): RouterSpec {
     exit: {
       network: through,
       keepSources: keepSources ?? spec.exit?.keepSources ?? false,
-      floatingAddresses: changedList(floating, spec.exit?.floatingAddresses),
+      floatingAddresses: changedList(floatingIp, spec.exit?.floatingAddresses),
     },
   }
 }

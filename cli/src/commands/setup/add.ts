@@ -109,7 +109,7 @@ export const add = defineVerb({
       'interface of a bridged uplink (default: as on the other nodes)',
     ),
     ...serverFlags,
-    agentOnly: toggle('install only the agent on one server, like node enroll'),
+    agentOnly: toggle('install only the agent on one server, without DRBD, a pool or an uplink'),
     ...agentOnlyFlags,
     agent: agentFlag,
     yes: toggle('apply the plan without asking'),

@@ -1,4 +1,4 @@
-/** `keelson node add --agent-only`, and its short form `node enroll`. */
+/** `keelson node add --agent-only`: install the agent on one server, and nothing else. */
 import {
   ClusterServiceService,
   GetNodeResponse,
@@ -8,7 +8,6 @@ import { checkName, nodeNameOf } from '@keelson/shared/model'
 import { rowView } from '../../resource/index.ts'
 import {
   AGENT_MACHINE,
-  agentFlag,
   checkServer,
   connectHost,
   type DesiredInstallation,
@@ -21,18 +20,13 @@ import {
   refuseFailures,
   renderSettings,
   type SshLoginValues,
-  sshLoginFlags,
   sshUrl,
   stepsToJoin,
   surveyHost,
 } from '../../servers/index.ts'
 import {
   type Arguments,
-  argument,
-  defineVerb,
   type Invocation,
-  labels,
-  mutationFlags,
   type Session,
   text,
   texts,
@@ -54,42 +48,20 @@ export const agentOnlyFlags = {
   ),
 }
 
-const enrollFlags = {
-  name: text('name', "node name (default: the server's hostname)"),
-  label: labels('label of the node; may be repeated'),
-  ...agentOnlyFlags,
-  ...sshLoginFlags,
-  reinstalled: toggle('rejoin as the offline node of this name, and keep its pools and replicas'),
-  agent: agentFlag,
-  ...mutationFlags,
+/** The flags of `node add` that also apply to this mode. */
+interface CommonValues extends SshLoginValues {
+  readonly name: string | undefined
+  readonly label: Readonly<Record<string, string>>
+  readonly reinstalled: boolean
+  readonly agent: string | undefined
+  readonly dryRun: boolean
 }
-
-/** `node enroll`. */
-export const enroll = defineVerb({
-  name: 'enroll',
-  summary: 'enroll a Debian server as a node over SSH',
-  description:
-    'Short for node add --agent-only. ' +
-    'Runs preflight checks, installs the agent as a service and waits for the node to come ' +
-    'online. Data disks are not touched. The command is safe to repeat and skips completed ' +
-    'steps. Confirm a new SSH host key at the prompt, or pass --host-key.',
-  args: { address: argument('SSH address of the server, such as ssh://root@10.0.0.5') },
-  flags: enrollFlags,
-  examples: [
-    'node enroll ssh://root@10.0.0.5 --dry-run',
-    'node enroll 10.0.0.5 --install-packages --label topology.kubernetes.io/rack=a',
-    'node enroll ssh://admin@10.0.0.5:2222 --name n7 --identity-file ~/.ssh/rack',
-    'node enroll 10.0.0.5 --name n2 --reinstalled --install-packages',
-    'node enroll 10.0.0.5 --profile dell-r660-10nvme',
-  ],
-  run: ({ args, flags, session }) => addAgentOnly(session, args.address, flags),
-})
 
 /** Enrolls one server, without DRBD, a pool or an uplink, and prints the result. */
 export async function addAgentOnly(
   session: Session,
   url: string,
-  flags: Invocation<Arguments, typeof enrollFlags>['flags'] & SshLoginValues,
+  flags: Invocation<Arguments, typeof agentOnlyFlags>['flags'] & CommonValues,
 ): Promise<void> {
   const { installPackages, profile, reinstalled } = flags
   const { progress, terminal } = session

@@ -1,5 +1,4 @@
 /** The commands that set up whole servers: `cluster init`, `cluster reset` and `node add`. */
 export { add } from './add.ts'
-export { enroll } from './agent-only.ts'
 export { init } from './init.ts'
 export { reset } from './reset.ts'

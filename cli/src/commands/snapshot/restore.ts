@@ -25,7 +25,7 @@ export const restore = defineVerb({
     const client = await session.client()
     const request = {
       snapshot: name,
-      volume: flags.to,
+      volume: flags.name,
       ...copyRequestFields(flags),
       dryRun: flags.dryRun,
     }
@@ -40,10 +40,10 @@ export const restore = defineVerb({
     if (flags.dryRun) {
       const json = RestoreSnapshotResponse.toJSON(response)
       const outcome = `would be created from snapshot/${name}`
-      return session.print(outcomeView(`volume/${flags.to}`, outcome, json))
+      return session.print(outcomeView(`volume/${flags.name}`, outcome, json))
     }
 
-    const begun = requireResponseField(response.volume, `volume "${flags.to}"`)
+    const begun = requireResponseField(response.volume, `volume "${flags.name}"`)
     const volume = flags.wait ? await waitForVolume(session, begun, 'ready') : begun
     const json = RestoreSnapshotResponse.toJSON({ ...response, volume })
     await session.print(rowView(volumeKind, volume, json))

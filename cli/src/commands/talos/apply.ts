@@ -76,7 +76,9 @@ async function planChange(
     async verify({ hostname }, connection) {
       if (hasSettings((await readMachineConfigs(connection)).active, role)) return
       throw new KeelsonError('ABORTED', `${hostname} has booted without the new configuration`, {
-        details: ['if another tool manages its configuration, add the output of talos patch there'],
+        details: [
+          'if another tool manages its configuration, add the output of talos patch render there',
+        ],
       })
     },
   }

@@ -16,7 +16,7 @@ export const hardware = defineVerb({
   summary: 'show the hardware of a Talos node that has no agent',
   description:
     'Queries the Talos API directly; the role os:reader is enough and no coordinator is ' +
-    'needed. The report has the format of node hardware and lists the fields that Talos does ' +
+    'needed. The report has the format of node hardware show and lists the fields that Talos does ' +
     'not provide. --context selects a talosconfig context.',
   flags: {
     talosconfig: text('file', 'talosconfig file (default: TALOSCONFIG or ~/.talos/config)', {

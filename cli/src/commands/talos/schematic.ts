@@ -8,7 +8,7 @@ export const schematic = defineVerb({
   name: 'render',
   summary: 'print the Image Factory schematic with the extensions that the agent needs',
   description:
-    'Upload the schematic to the Image Factory, and pass its ID to talos patch or talos ' +
+    'Upload the schematic to the Image Factory, and pass its ID to talos patch render or talos ' +
     'upgrade. -o name prints only the ID. The command itself uses no network.',
   flags: {
     kind: featureFlags.kind,

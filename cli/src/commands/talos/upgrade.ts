@@ -13,7 +13,7 @@ import {
   runsInstaller,
   type TalosMachine,
 } from '../../talos/index.ts'
-import { defineVerb, renamed, valueFlag } from '../../verb/index.ts'
+import { defineVerb, valueFlag } from '../../verb/index.ts'
 import { rollOut, rolloutFlags } from './rollout.ts'
 import { type PlannedChange, surveyNodes } from './survey.ts'
 
@@ -30,10 +30,7 @@ export const upgrade = defineVerb({
     'reboot --rolling. Repeat the command to resume. Needs the role os:admin. --timeout limits ' +
     'the wait for each node (default: 10m).',
   flags: {
-    to: renamed(
-      'talos-version',
-      valueFlag('version', "Talos version (default: the node's)", parseTalosVersion),
-    ),
+    talosVersion: valueFlag('version', "Talos version (default: the node's)", parseTalosVersion),
     schematic: valueFlag('id', "Image Factory schematic (default: the node's)", parseSchematicId),
     image: valueFlag(
       'image',
@@ -47,7 +44,7 @@ export const upgrade = defineVerb({
     'talos upgrade --image registry.example/installer:v1.13.9 --node 10.0.0.5',
   ],
   async run({ flags, session }) {
-    if (Boolean(flags.image) === Boolean(flags.to ?? flags.schematic)) {
+    if (Boolean(flags.image) === Boolean(flags.talosVersion ?? flags.schematic)) {
       throw usageError('specify --talos-version, --schematic or both, or else --image')
     }
 

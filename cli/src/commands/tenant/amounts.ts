@@ -4,7 +4,7 @@ import type { TenantResources } from '@keelson/shared/api'
 import { decimalMemoryWarning, parseSize, parseSizeInput } from '@keelson/shared/model'
 import { usageError } from '../../errors/index.ts'
 import { count, size } from '../../output/index.ts'
-import { decimal, type Flag, renamed, repeated, valueFlag, wholeNumber } from '../../verb/index.ts'
+import { decimal, type Flag, repeated, valueFlag, wholeNumber } from '../../verb/index.ts'
 import { parseBandwidthLimit } from '../workload-flags/index.ts'
 
 /** Unlike the size of a volume, a quota may be 0. */
@@ -31,7 +31,7 @@ export const amountFlags = {
   ),
   snapshots: sizeQuota('quota for the total size of snapshots'),
   backups: sizeQuota('quota for the data of backups, before compression'),
-  machines: renamed('vms', wholeNumber('count', 'maximum number of VMs', [0, 1_000_000])),
+  vms: wholeNumber('count', 'maximum number of VMs', [0, 1_000_000]),
   networks: wholeNumber('count', 'networks', [0, 1_000_000]),
   outsideAddresses: wholeNumber(
     'count',
@@ -71,7 +71,7 @@ export interface Amounts {
   readonly storage: bigint | undefined
   readonly snapshots: bigint | undefined
   readonly backups: bigint | undefined
-  readonly machines: number | undefined
+  readonly vms: number | undefined
   readonly networks: number | undefined
   readonly outsideAddresses: number | undefined
   readonly routedPrefixes: number | undefined
@@ -89,7 +89,7 @@ export function withAmounts(quota: TenantResources, flags: Amounts): TenantResou
     ...(flags.storage !== undefined && { storageBytes: flags.storage }),
     ...(flags.snapshots !== undefined && { snapshotBytes: flags.snapshots }),
     ...(flags.backups !== undefined && { backupBytes: flags.backups }),
-    ...(flags.machines !== undefined && { virtualMachines: flags.machines }),
+    ...(flags.vms !== undefined && { virtualMachines: flags.vms }),
     ...(flags.networks !== undefined && { networks: flags.networks }),
     ...(flags.outsideAddresses !== undefined && { outsideAddresses: flags.outsideAddresses }),
     ...(flags.routedPrefixes !== undefined && { routedPrefixes: flags.routedPrefixes }),

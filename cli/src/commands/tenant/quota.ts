@@ -77,7 +77,6 @@ const FIELDS: Readonly<Record<string, keyof TenantResources>> = {
   snapshots: 'snapshotBytes',
   backups: 'backupBytes',
   vms: 'virtualMachines',
-  machines: 'virtualMachines',
   networks: 'networks',
   'outside-addresses': 'outsideAddresses',
   'routed-prefixes': 'routedPrefixes',

@@ -2,7 +2,7 @@
 import { TenantServiceService, type TenantUsage } from '@keelson/shared/api'
 import { listPages } from '../../client/index.ts'
 import { type Column, csv, renderTable, size } from '../../output/index.ts'
-import { defineVerb, optionalArgument, renamed, text, toggle } from '../../verb/index.ts'
+import { defineVerb, optionalArgument, text, toggle } from '../../verb/index.ts'
 
 const hours = (value: number) => (value === 0 ? '' : value.toFixed(2))
 
@@ -20,11 +20,8 @@ export const usage = defineVerb({
     ),
   },
   flags: {
-    from: renamed(
-      'first-day',
-      text('day', 'first day, such as 2026-12-01 (default: the oldest on record)'),
-    ),
-    to: renamed('last-day', text('day', 'last day (default: today)')),
+    firstDay: text('day', 'first day, such as 2026-12-01 (default: the oldest on record)'),
+    lastDay: text('day', 'last day (default: today)'),
     csv: toggle('print CSV'),
   },
   examples: [
@@ -33,7 +30,7 @@ export const usage = defineVerb({
   ],
   async run({ args: { name = '' }, flags, session }) {
     const client = await session.client()
-    const request = { tenant: name, fromDay: flags.from ?? '', toDay: flags.to ?? '' }
+    const request = { tenant: name, fromDay: flags.firstDay ?? '', toDay: flags.lastDay ?? '' }
     const { items } = await listPages(
       (pageSize, pageToken) =>
         client.call(TenantServiceService.listTenantUsage, { ...request, pageSize, pageToken }),

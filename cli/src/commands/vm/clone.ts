@@ -9,7 +9,6 @@ import {
   labels,
   mutationFlags,
   optionalArgument,
-  renamed,
   required,
   safeRetryFlags,
   text,
@@ -33,7 +32,7 @@ export const clone: Verb = defineVerb({
     "source's security groups, and joins a load balancer only if --label selects it.",
   args: { name: optionalArgument('name of the VM; optional with --snapshot', 'vm') },
   flags: {
-    to: renamed('name', required(text('name', 'name of the new VM'))),
+    name: required(text('name', 'name of the new VM')),
     snapshot: text('name', 'clone this VM snapshot (default: the current disks)', {
       complete: 'vm-snapshot',
     }),
@@ -63,7 +62,7 @@ export const clone: Verb = defineVerb({
     const request = {
       virtualMachine: source,
       snapshot: inTenant(scopeOf(source) || flags.tenant, flags.snapshot ?? ''),
-      name: flags.to,
+      name: flags.name,
       labels: { ...flags.label },
       start: flags.start,
       nodes: [...flags.node],
@@ -74,7 +73,7 @@ export const clone: Verb = defineVerb({
 
     const response = await client.callOnce(cloneVirtualMachine, request, flags.requestId)
 
-    const name = vmKind.id(requireResponseField(response.virtualMachine, `VM "${flags.to}"`))
+    const name = vmKind.id(requireResponseField(response.virtualMachine, `VM "${flags.name}"`))
     for (const note of response.notes) session.progress.note(`vm/${name}: ${note}`)
 
     if (flags.dryRun || !flags.wait) {

@@ -6,7 +6,7 @@ import { KeelsonError } from '@keelson/shared/errors'
 import { localName } from '@keelson/shared/model'
 import { exactSize } from '../../output/index.ts'
 import { outcomeView } from '../../resource/index.ts'
-import { argument, defineVerb, renamed, text } from '../../verb/index.ts'
+import { argument, defineVerb, text } from '../../verb/index.ts'
 
 /** `vm screenshot`. */
 export const screen = defineVerb({
@@ -17,17 +17,14 @@ export const screen = defineVerb({
     'the time in the current directory. Otherwise writes the PNG to standard output.',
   args: { name: argument('name of the VM', 'vm') },
   flags: {
-    file: renamed(
-      'output-file',
-      text('file', 'file to write the PNG to; an existing file is overwritten'),
-    ),
+    outputFile: text('file', 'file to write the PNG to; an existing file is overwritten'),
   },
   examples: [
     'vm screenshot web',
     'vm screenshot web --output-file web.png',
     'vm screenshot web | display',
   ],
-  async run({ args: { name }, flags: { file }, session }) {
+  async run({ args: { name }, flags: { outputFile: file }, session }) {
     const { clock, directory, stdout } = session.terminal
     const client = await session.client()
     const { png } = await client.call(ConsoleServiceService.captureScreen, { virtualMachine: name })

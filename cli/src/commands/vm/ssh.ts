@@ -7,7 +7,6 @@ import {
   argument,
   defineVerb,
   optionalArguments,
-  renamed,
   type Session,
   text,
   toggle,
@@ -29,15 +28,12 @@ export const ssh = defineVerb({
     command: optionalArguments('ssh options and a remote command, after --'),
   },
   flags: {
-    identity: renamed(
-      'identity-file',
-      text('file', 'private key to log in with', { complete: 'file' }),
-    ),
+    identityFile: text('file', 'private key to log in with', { complete: 'file' }),
     stdio: toggle("connect stdin and stdout to the VM's port 22, for use as a ProxyCommand"),
     tenant: tenantFlag,
   },
   examples: ['vm ssh web', 'vm ssh root@web -- uptime', 'vm ssh web -- -N -L 8080:localhost:80'],
-  async run({ args, flags: { identity, stdio, tenant }, session }) {
+  async run({ args, flags: { identityFile, stdio, tenant }, session }) {
     const at = args.name.lastIndexOf('@')
     const name = inTenant(tenant, args.name.slice(at + 1))
     if (stdio && args.command.length > 0) throw usageError('--stdio takes no command')
@@ -59,7 +55,7 @@ export const ssh = defineVerb({
       `-oProxyCommand=${proxyCommand(session, name)}`,
       ...(passes(/^-oStrictHostKeyChecking/i) ? [] : ['-oStrictHostKeyChecking=accept-new']),
       ...(user && !passes(/^-(l|o[Uu]ser\b)/) ? ['-l', user] : []),
-      ...(identity ? ['-i', identity] : []),
+      ...(identityFile ? ['-i', identityFile] : []),
     ]
 
     // Host keys and shared connections are filed under this name, which no other system ever gets.

@@ -27,7 +27,7 @@ export const clone = defineVerb({
     const client = await session.client()
     const request = {
       volume: name,
-      name: flags.to,
+      name: flags.name,
       ...copyRequestFields(flags),
       dryRun: flags.dryRun,
     }
@@ -42,13 +42,13 @@ export const clone = defineVerb({
     if (flags.dryRun || !flags.wait) {
       const outcome = flags.dryRun ? 'would be cloned from' : 'is being cloned from'
       const json = CloneVolumeResponse.toJSON(response)
-      return session.print(outcomeView(`volume/${flags.to}`, `${outcome} volume/${name}`, json))
+      return session.print(outcomeView(`volume/${flags.name}`, `${outcome} volume/${name}`, json))
     }
 
     if (response.operation !== '') await waitForOperation(session, response.operation)
 
-    const after = await client.call(VolumeServiceService.getVolume, { name: flags.to })
-    const volume = requireResponseField(after.volume, `volume "${flags.to}"`)
+    const after = await client.call(VolumeServiceService.getVolume, { name: flags.name })
+    const volume = requireResponseField(after.volume, `volume "${flags.name}"`)
     await session.print(rowView(volumeKind, volume, GetVolumeResponse.toJSON(after)))
   },
 })

@@ -1,9 +1,9 @@
 /** Flags that override the settings of a cloned or restored volume. */
-import { labels, renamed, required, sizeBytes, text, wholeNumber } from '../../verb/index.ts'
+import { labels, required, sizeBytes, text, wholeNumber } from '../../verb/index.ts'
 
 /** What a new volume that is made of another one may have otherwise. */
 export const copyFlags = {
-  to: renamed('name', required(text('name', 'name of the new volume'))),
+  name: required(text('name', 'name of the new volume')),
   size: sizeBytes("size of the new volume (default and minimum: the source's size)"),
   class: text('name', "storage class of the new volume (default: the source's class)", {
     complete: 'class',

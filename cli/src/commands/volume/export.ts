@@ -8,15 +8,7 @@ import { localName } from '@keelson/shared/model'
 import { usageError } from '../../errors/index.ts'
 import { exactSize, size } from '../../output/index.ts'
 import { outcomeView } from '../../resource/index.ts'
-import {
-  argument,
-  defineVerb,
-  renamed,
-  type Session,
-  streamEnd,
-  text,
-  toggle,
-} from '../../verb/index.ts'
+import { argument, defineVerb, type Session, streamEnd, text, toggle } from '../../verb/index.ts'
 
 interface Written {
   readonly sizeBytes: number
@@ -31,10 +23,7 @@ export const exportVolume = defineVerb({
     'The file appears only when it is complete.',
   args: { name: argument('name of the volume', 'volume') },
   flags: {
-    to: renamed(
-      'output-file',
-      text('file', 'file to write (default: NAME.qcow2)', { complete: 'file' }),
-    ),
+    outputFile: text('file', 'file to write (default: NAME.qcow2)', { complete: 'file' }),
     force: toggle('overwrite an existing file'),
   },
   examples: [
@@ -42,7 +31,7 @@ export const exportVolume = defineVerb({
     'volume export web-root --output-file web.qcow2 --force -o json',
   ],
   async run({ args: { name }, flags, session }) {
-    const target = flags.to ?? `${localName(name)}.qcow2`
+    const target = flags.outputFile ?? `${localName(name)}.qcow2`
     const path = resolve(session.terminal.directory, target)
     await checkTarget(target, path, flags.force)
 

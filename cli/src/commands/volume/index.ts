@@ -12,7 +12,7 @@ import { migrate } from './migrate.ts'
 import { replica } from './replica/index.ts'
 import { resize } from './resize.ts'
 import { resolve } from './resolve.ts'
-import { resync, sync } from './resync.ts'
+import { sync } from './resync.ts'
 import { verify } from './verify.ts'
 import { watch } from './watch.ts'
 
@@ -35,7 +35,6 @@ export const volume = defineNoun('manage block volumes and their replicas', volu
   migrate,
   replica,
   sync,
-  resync,
   explainVolume,
   verify,
   resolve,

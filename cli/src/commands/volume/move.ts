@@ -5,7 +5,6 @@ import {
   argument,
   defineVerb,
   mutationFlags,
-  renamed,
   required,
   text,
   toggle,
@@ -26,10 +25,7 @@ export const move = defineVerb({
     'ends after the detach). An unreplicated volume moves offline and must be unused.',
   args: { name: argument('name of the volume', 'volume') },
   flags: {
-    from: renamed(
-      'node',
-      required(text('name', 'source node of the replica', { complete: 'node' })),
-    ),
+    node: required(text('name', 'source node of the replica', { complete: 'node' })),
     to: text('node', 'target node (default: chosen by the scheduler)', { complete: 'node' }),
     pool: text('name', 'target pool (default: any eligible pool)', { complete: 'pool' }),
     leaveSnapshots: toggle('transfer only unscheduled snapshots that no other replica has'),
@@ -44,7 +40,7 @@ export const move = defineVerb({
     const client = await session.client()
     const response = await client.call(VolumeServiceService.moveReplica, {
       volume: name,
-      fromNode: flags.from,
+      fromNode: flags.node,
       toNode: flags.to ?? '',
       toPool: flags.pool ?? '',
       leaveSnapshots: flags.leaveSnapshots,

@@ -7,7 +7,6 @@ import {
   UpdateResyncResponse,
   VolumeServiceService,
 } from '@keelson/shared/api'
-import { usageError } from '../../errors/index.ts'
 import {
   type Column,
   count,
@@ -26,7 +25,6 @@ import {
   optionalArgument,
   required,
   type Session,
-  toggle,
   type Verb,
   wholeNumber,
 } from '../../verb/index.ts'
@@ -77,30 +75,6 @@ export const sync = defineGroup('sync', 'list, suspend or prioritize DRBD resync
   pauseVerb('resume'),
 ])
 
-/** `volume resync`, the former spelling of all four. */
-export const resync = defineVerb({
-  name: 'resync',
-  hidden: true,
-  summary: 'list, pause, resume or prioritize DRBD resyncs; see volume sync',
-  args: FILTER,
-  flags: {
-    pause: toggle("pause the volume's resyncs"),
-    resume: toggle("resume the volume's resyncs"),
-    priority: priorityFlag,
-    ...mutationFlags,
-  },
-  examples: ['volume resync', 'volume resync data --pause'],
-  async run({ args: { name }, flags, session }) {
-    const { dryRun, pause, priority, resume } = flags
-    if (pause && resume) throw usageError('--pause and --resume are mutually exclusive')
-    if (!pause && !resume && priority === undefined) return printQueue(session, name)
-    if (name === undefined) throw usageError('specify the volume to pause, resume or prioritize')
-
-    const paused = pause || resume ? pause : undefined
-    await change(session, name, { dryRun, paused, priority })
-  },
-})
-
 interface ResyncChange {
   readonly dryRun: boolean
   readonly paused?: boolean | undefined
@@ -115,12 +89,8 @@ async function change(
   const client = await session.client()
   const { updateResync } = ReplicationServiceService
   const response = await client.call(updateResync, { volume: name, paused, priority, dryRun })
-  const changes = [
-    paused !== undefined && (paused ? 'held' : 'not held'),
-    priority !== undefined && `of priority ${priority}`,
-  ]
-
-  const outcome = `copies ${dryRun ? 'would be' : 'are'} ${changes.filter(Boolean).join(', ')}`
+  const state = paused === undefined ? `of priority ${priority}` : paused ? 'held' : 'not held'
+  const outcome = `copies ${dryRun ? 'would be' : 'are'} ${state}`
   await session.print(outcomeView(`volume/${name}`, outcome, UpdateResyncResponse.toJSON(response)))
 }
 

@@ -19,7 +19,7 @@ import {
   type Toleration,
 } from '@keelson/shared/model'
 import { usageError } from '../../errors/index.ts'
-import { renamed, repeated, text, texts, toggle } from '../../verb/index.ts'
+import { repeated, text, texts, toggle } from '../../verb/index.ts'
 
 const { RULE_RELATION_APART, RULE_RELATION_TOGETHER } = RuleRelation
 
@@ -51,21 +51,15 @@ export const ruleFlags = {
     'join an affinity group whose members share one failure domain',
     (value) => parseGroup(value, RULE_RELATION_TOGETHER),
   ),
-  apartFrom: renamed(
-    'anti-affinity',
-    repeated(
-      'kind=name[:label]',
-      'place in a different failure domain from vm=…, volume=… or tenant=…; may be repeated',
-      (value) => parseAffinity(value, RULE_RELATION_APART),
-    ),
+  antiAffinity: repeated(
+    'kind=name[:label]',
+    'place in a different failure domain from vm=…, volume=… or tenant=…; may be repeated',
+    (value) => parseAffinity(value, RULE_RELATION_APART),
   ),
-  near: renamed(
-    'affinity',
-    repeated(
-      'kind=name[:label]',
-      'place in the same failure domain as vm=…, volume=… or tenant=…; may be repeated',
-      (value) => parseAffinity(value, RULE_RELATION_TOGETHER),
-    ),
+  affinity: repeated(
+    'kind=name[:label]',
+    'place in the same failure domain as vm=…, volume=… or tenant=…; may be repeated',
+    (value) => parseAffinity(value, RULE_RELATION_TOGETHER),
   ),
   pinned: toggle('exclude from automatic moves, such as rebalancing'),
 } as const
@@ -96,8 +90,8 @@ export interface RuleValues {
   readonly toleration: readonly Toleration[]
   readonly spread: readonly GroupRule[]
   readonly pack: readonly GroupRule[]
-  readonly apartFrom: readonly AffinityRule[]
-  readonly near: readonly AffinityRule[]
+  readonly antiAffinity: readonly AffinityRule[]
+  readonly affinity: readonly AffinityRule[]
   readonly pinned: boolean
 }
 
@@ -114,7 +108,7 @@ export function rulesOf(flags: RuleValues, base?: PlacementRules): PlacementRule
       ...(base?.tolerations ?? []),
       ...flags.toleration.map(({ effect = '', key, value }) => ({ key, value, effect })),
     ],
-    affinities: [...(base?.affinities ?? []), ...flags.apartFrom, ...flags.near],
+    affinities: [...(base?.affinities ?? []), ...flags.antiAffinity, ...flags.affinity],
     groups: [...(base?.groups ?? []), ...flags.spread, ...flags.pack],
     pinned: flags.pinned || (base?.pinned ?? false),
   }

@@ -8,7 +8,7 @@ import { writeFileDurably } from '@keelson/shared/exec'
 import { usageError } from '../../../errors/index.ts'
 import { createKubectl } from '../../../kubectl/index.ts'
 import { type Column, renderTable, toYaml } from '../../../output/index.ts'
-import { defineVerb, renamed, required, text, toggle } from '../../../verb/index.ts'
+import { defineVerb, required, text, toggle } from '../../../verb/index.ts'
 import { readCozystack } from './kubectl.ts'
 import { type AdoptionVerdict, planAdoption } from './plan.ts'
 
@@ -36,29 +36,28 @@ export const adopt = defineVerb({
     'APIService is the cutover; back.sh reverts the steps before it.',
   flags: {
     kubeconfig: required(text('file', 'kubeconfig of the Cozystack cluster', { complete: 'file' })),
-    to: renamed(
-      'output-dir',
-      text('directory', 'directory to write the migration files to', { complete: 'file' }),
-    ),
+    outputDir: text('directory', 'directory to write the migration files to', { complete: 'file' }),
     dryRun: toggle('only list the objects found and how each would be migrated'),
   },
   examples: [
     'cluster import --kubeconfig cozystack.yaml --dry-run',
     'cluster import --kubeconfig cozystack.yaml --output-dir switch-over',
   ],
-  async run({ flags: { dryRun, kubeconfig, to }, session }) {
-    if (!dryRun && to === undefined) throw usageError('specify --output-dir DIRECTORY or --dry-run')
+  async run({ flags: { dryRun, kubeconfig, outputDir }, session }) {
+    if (!dryRun && outputDir === undefined) {
+      throw usageError('specify --output-dir DIRECTORY or --dry-run')
+    }
 
     const verdicts = planAdoption(await readCozystack(createKubectl(kubeconfig, session.terminal)))
-    const isWritten = !dryRun && to !== undefined
-    if (isWritten) await writeFiles(to, verdicts)
+    const isWritten = !dryRun && outputDir !== undefined
+    if (isWritten) await writeFiles(outputDir, verdicts)
 
     const shown = verdicts.map(({ object: _, ...verdict }) => verdict)
     await session.print({
       json: { items: shown },
       names: verdicts.map(({ kind, name, namespace }) => `${kind}/${namespace}/${name}`),
       human: (style) =>
-        `${renderTable(COLUMNS, verdicts, style)}${isWritten ? stepsIn(to, kubeconfig) : ''}`,
+        `${renderTable(COLUMNS, verdicts, style)}${isWritten ? stepsIn(outputDir, kubeconfig) : ''}`,
     })
   },
 })

@@ -7,7 +7,7 @@ import type { Session } from '../../../verb/index.ts'
 
 /**
  * Adds "host:port" addresses to the context in use, and drops `removed`. Other entries stay,
- * because they may be names or tunnels. `node enroll` passes this list to new agents.
+ * because they may be names or tunnels. `node add --agent-only` passes this list to new agents.
  */
 export async function updateContextServers(
   session: Session,

@@ -71,7 +71,7 @@ export async function readPolicy(path: string, directory = '.'): Promise<Placeme
   return PlacementPolicy.fromJSON({ ...policy, guarantees: guarantees?.map(withFullLabel) ?? [] })
 }
 
-/** Short names of labels, as `--domain` takes them. */
+/** Short names of labels, as `--failure-domain` takes them. */
 function withFullLabel(guarantee: Record<string, unknown>): Record<string, unknown> {
   const { failureDomain } = guarantee
   if (typeof failureDomain !== 'string') return guarantee

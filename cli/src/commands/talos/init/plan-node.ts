@@ -96,7 +96,7 @@ function installerFor(
   }
 
   const schematic = lacksDrbd ? schematicOf(['siderolabs/drbd']).id : undefined
-  return chooseInstaller(machine, { image, schematic, to: undefined })
+  return chooseInstaller(machine, { image, schematic, talosVersion: undefined })
 }
 
 function findDisk(node: UnconfiguredNode, path: string): PhysicalDisk {
