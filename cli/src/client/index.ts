@@ -5,6 +5,5 @@
 export { type Follow, follow, followWatch, listPages, type Page } from '@keelson/shared/client'
 export * from './client.ts'
 export { withRequestId } from './request-id.ts'
-export { readVmDefaults } from './vm-defaults.ts'
 export * from './wait.ts'
 export { withWarnings } from './warnings.ts'

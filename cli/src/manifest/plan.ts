@@ -179,7 +179,6 @@ const COMPARED_AS_WRITTEN: readonly Code[] = [
   'FAILED_PRECONDITION',
   'INVALID_ARGUMENT',
   'NOT_FOUND',
-  'UNIMPLEMENTED',
 ]
 
 async function withCanonicalSpec(

@@ -4,7 +4,7 @@
  */
 
 import { PlacementReport, type RefusedCall, ResourceServiceService } from '@keelson/shared/api'
-import { CODES, type Code, isCode, KeelsonError, type Reason } from '@keelson/shared/errors'
+import { CODES, type Code, KeelsonError, type Reason } from '@keelson/shared/errors'
 import { MAX_ITEMS } from '@keelson/shared/model'
 import type { Session } from '../verb/index.ts'
 import { inFile } from './read.ts'
@@ -104,23 +104,18 @@ async function check(
   }
 
   const client = await session.client()
-  try {
-    const { refusals } = await client.call(ResourceServiceService.checkChanges, { calls })
-    if (settings && refusals[0]?.index === 0) throw errorOf(refusals[0])
+  const { refusals } = await client.call(ResourceServiceService.checkChanges, { calls })
+  if (settings && refusals[0]?.index === 0) throw errorOf(refusals[0])
 
-    const offset = calls.length - steps.length
-    return refusals.map((refusal) => ({
-      ...refusal,
-      index: refusal.index - offset,
-      error: errorOf(refusal),
-    }))
-  } catch (error) {
-    if (isCode(error, 'UNIMPLEMENTED')) return checkSeparately(session, steps)
-    throw error
-  }
+  const offset = calls.length - steps.length
+  return refusals.map((refusal) => ({
+    ...refusal,
+    index: refusal.index - offset,
+    error: errorOf(refusal),
+  }))
 }
 
-/** For coordinators before 0.3.0 and very large runs: no step sees the effects of another. */
+/** For very large runs: no step sees the effects of another. */
 async function checkSeparately(session: Session, steps: readonly Step[]): Promise<Refusal[]> {
   const refusals: Refusal[] = []
   for (const [index, step] of steps.entries()) {

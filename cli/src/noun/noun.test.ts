@@ -122,15 +122,9 @@ describe('list --where', () => {
   const line = 'volume list -o name --where spec.pool=a,b|c --where status.phase!=Ready'
 
   it('sends every condition to the coordinator unchanged', async () => {
-    const requests = list({ totalSize: 1 })
+    const requests = list({})
     expect(await cluster.run(line)).toMatchObject({ code: 0, stdout: 'volume/a\n' })
     expect(requests).toMatchObject([{ where: ['spec.pool=a,b|c', 'status.phase!=Ready'] }])
-  })
-
-  it('prints only an error if the coordinator is too old for --where', async () => {
-    list({})
-    const { stderr, stdout } = await cluster.run(line)
-    expect([stdout, stderr]).toEqual(['', expect.stringContaining('is too old for --where')])
   })
 
   it('cannot be combined with resource names', async () => {

@@ -21,22 +21,9 @@ export async function listAll<T>(
 ): Promise<{ readonly first: object; readonly items: T[]; readonly nextPageToken: string }> {
   const client = await session.client()
   const { items, list } = contractOf(resource)
-  const isChosen = Array.isArray(filter.where) && filter.where.length > 0
   return listPages(
-    async (pageSize, pageToken) => {
-      const countTotal = isChosen && pageToken === ''
-      const request = requestFor(list, { ...filter, countTotal, pageSize, pageToken })
-      const page = await client.call(list, request)
-      // One that does not know conditions answers with everything.
-      if (countTotal && page.totalSize === undefined) {
-        throw new KeelsonError(
-          'UNIMPLEMENTED',
-          'the coordinator is too old for --where: upgrade it',
-        )
-      }
-
-      return page
-    },
+    (pageSize, pageToken) =>
+      client.call(list, requestFor(list, { ...filter, pageSize, pageToken })),
     (page) => (page as unknown as Readonly<Record<string, readonly T[]>>)[items] ?? [],
     limit,
   )

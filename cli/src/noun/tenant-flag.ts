@@ -64,7 +64,7 @@ export function withTenantFlag(resource: ResourceName, verb: Verb | VerbGroup): 
 
 /** A client whose lists and watches of the resource contain only the tenant's objects. */
 function onlyTenant(client: Client, resource: ResourceName, tenant: string): Client {
-  const { item, items, list, watch } = contractOf(resource)
+  const { item, list, watch } = contractOf(resource)
   const isOwn = ({ meta }: Item): boolean => meta?.tenant === tenant
   return {
     ...client,
@@ -72,10 +72,7 @@ function onlyTenant(client: Client, resource: ResourceName, tenant: string): Cli
       if (method.path !== list.path) return client.call(method, request)
 
       const where = [...(request as ListRequest).where, `meta.tenant=${tenant}`]
-      const page = await client.call(method, { ...request, where })
-
-      // A coordinator of 0.1.0 ignores conditions.
-      return { ...page, [items]: (page as Record<string, Item[]>)[items]!.filter(isOwn) }
+      return client.call(method, { ...request, where })
     },
     async *stream(method, request, signal) {
       for await (const step of client.stream(method, request, signal)) {

@@ -6,9 +6,6 @@ metadata:
     app.kubernetes.io/name: keelson-kubernetes
 spec:
   replicas: 2
-  # Releases before 0.3.0 have no leader election, so their pod must end first.
-  strategy:
-    type: Recreate
   selector:
     matchLabels:
       app.kubernetes.io/name: keelson-kubernetes

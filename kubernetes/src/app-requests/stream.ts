@@ -8,7 +8,7 @@ import {
   AppServiceService,
   LayerServiceService,
 } from '@keelson/shared/api'
-import { CODES, isCode, KeelsonError } from '@keelson/shared/errors'
+import { CODES, KeelsonError } from '@keelson/shared/errors'
 import { type Channel, openSession, publicStatus, type UnaryMethod } from '@keelson/shared/grpc'
 import { backoffMs, type Clock, type Rng, sleep } from '@keelson/shared/runtime'
 
@@ -35,8 +35,6 @@ export interface AppRequestStreamOptions {
 }
 
 const RETRY = { initialMs: 200, maximumMs: 10_000 }
-/** A coordinator of an older version does not know the call. */
-const OLDER_MS = 300_000
 /** A message holds 4 MiB with what is around the answer. */
 const LARGEST_BYTES = 4_000_000
 
@@ -48,7 +46,6 @@ export async function serveAppRequests(
   const { channel, clock, rng, signal } = options
   let failures = 0
   while (!signal.aborted) {
-    let waitMs = 0
     const begunAt = clock.now()
     try {
       const session = await openSession(channel, LayerServiceService.answerQuestions, { signal })
@@ -61,14 +58,11 @@ export async function serveAppRequests(
     } catch (error) {
       if (signal.aborted) return
 
-      const known = KeelsonError.from(error)
-      if (isCode(known, 'UNIMPLEMENTED')) waitMs = OLDER_MS
-
-      options.onInterruption(known)
+      options.onInterruption(KeelsonError.from(error))
     }
 
     failures = clock.now() - begunAt > RETRY.maximumMs ? 1 : failures + 1
-    await sleep(clock, waitMs || backoffMs(failures, RETRY, rng), signal).catch(() => undefined)
+    await sleep(clock, backoffMs(failures, RETRY, rng), signal).catch(() => undefined)
   }
 }
 

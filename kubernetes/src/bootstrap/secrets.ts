@@ -98,8 +98,8 @@ export async function refreshCaBundle(
     await api.patch(SECRETS, ACCESS_SECRET, { metadata, stringData: { 'ca.pem': bundlePem } })
     return true
   } catch (error) {
-    // Another sidecar was faster, or the leader is too old to rotate its CA.
-    if (isCode(error, 'ABORTED') || isCode(error, 'UNIMPLEMENTED')) return false
+    // Another sidecar was faster.
+    if (isCode(error, 'ABORTED')) return false
     throw error
   }
 }

@@ -17,7 +17,6 @@ import {
   toggle,
   wholeNumber,
 } from '../../verb/index.ts'
-import { coordinatorTooOld } from '../pool/encryption.ts'
 import { POOL_KINDS, poolKindValue } from '../pool/kind.ts'
 import { classKind, MODES, modeValue } from './kind.ts'
 import { diskLimitsFromFlags, limitFlags } from './limit.ts'
@@ -75,10 +74,6 @@ export const create = defineVerb({
       },
       labels: { ...flags.label },
       dryRun: flags.dryRun,
-    }
-    if (flags.encrypted) {
-      const { storageClass } = await client.call(createStorageClass, { ...request, dryRun: true })
-      if (!storageClass?.spec?.encrypted) throw coordinatorTooOld()
     }
 
     const response = await client.call(createStorageClass, request)

@@ -74,8 +74,8 @@ export const exportVerb = (nouns: readonly Noun[]): Verb =>
 async function settingsOf(session: Session, kinds: readonly string[]): Promise<SettingTexts> {
   if (kinds.length > 0) return kinds.includes('settings') ? exportSettings(session) : {}
   return exportSettings(session).catch((error: unknown) => {
-    // Tenants may not read settings, and coordinators before 0.4.0 do not serve them.
-    if (isCode(error, 'PERMISSION_DENIED') || isCode(error, 'UNIMPLEMENTED')) return {}
+    // Tenants may not read settings.
+    if (isCode(error, 'PERMISSION_DENIED')) return {}
     throw error
   })
 }

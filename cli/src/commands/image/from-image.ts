@@ -38,30 +38,20 @@ export const imageDiskFlags = {
 } as const
 
 /** The disks to make, of which the first begins with the image; without one it is made for it. */
-export async function disksWithImage(
-  session: Session,
-  {
-    disk,
-    image,
-    tenant,
-  }: {
-    readonly disk: readonly NewDiskRequest[]
-    readonly image: string | undefined
-    readonly tenant?: string | undefined
-  },
-  hasServerDefaults = false,
-): Promise<readonly NewDiskRequest[]> {
+export function disksWithImage({
+  disk,
+  image,
+}: {
+  readonly disk: readonly NewDiskRequest[]
+  readonly image: string | undefined
+}): readonly NewDiskRequest[] {
   if (image === undefined) return disk
 
   const [first, ...others] = disk
   if (first) return [{ ...first, spec: { ...first.spec, image } }, ...others]
 
-  const spec = VolumeSpec.fromPartial({
-    sizeBytes: hasServerDefaults ? 0n : await sizeOfImage(session, image, tenant),
-    image,
-  })
-
-  return [{ name: '', keep: false, spec }]
+  // Without a size, the coordinator takes the default.
+  return [{ name: '', keep: false, spec: VolumeSpec.fromPartial({ image }) }]
 }
 
 /** Size of the smallest volume that can begin with an image. */

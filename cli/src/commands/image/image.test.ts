@@ -1,6 +1,5 @@
 import { Image, ImagePhase, VirtualMachineSpec } from '@keelson/shared/api'
 import { expect, it } from 'vitest'
-import type { Session } from '../../verb/index.ts'
 import { disksOf } from '../workload-flags/index.ts'
 import { disksWithImage, hasImage, imageDiskFlags } from './from-image.ts'
 import { imageKind } from './kind.ts'
@@ -11,12 +10,11 @@ const image = Image.fromPartial({
   status: { phase: ImagePhase.IMAGE_PHASE_READY, sizeBytes: 3n * GIB, format: 'qcow2' },
 })
 
-const session = { client: async () => ({ call: async () => ({ image }) }) } as unknown as Session
 const diskFlag = (...values: string[]) =>
   values.reduce((all, value) => imageDiskFlags.disk.parse(value, all), imageDiskFlags.disk.absent)
 
 it.each([
-  ['a new root disk if no disk is given', [], 'debian', [['root', 3n, 'debian']]],
+  ['a new root disk if no disk is given', [], 'debian', [['root', 0n, 'debian']]],
   [
     'the first disk',
     ['40GiB,replicas=2', '1GiB'],
@@ -29,9 +27,9 @@ it.each([
   ['the disk with an image= option', ['1GiB,image=a-1,name=log'], undefined, [['log', 1n, 'a-1']]],
 ])(
   'a VM that is created from an image uses the image as the source of %s',
-  async (_, values, name, expected) => {
+  (_, values, name, expected) => {
     const disk = diskFlag(...(values as string[]))
-    const disks = disksOf(await disksWithImage(session, { disk, image: name }), [])
+    const disks = disksOf(disksWithImage({ disk, image: name }), [])
     const shown = disks.map(({ name: called, source }) => {
       const { spec } = (source as { value: { spec: { sizeBytes: bigint; image?: string } } }).value
       return [called, spec.sizeBytes / GIB, ...(spec.image ? [spec.image] : [])]

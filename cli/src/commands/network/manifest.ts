@@ -1,5 +1,5 @@
 /** Gives new subnets in manifests the gateway and DHCP that `network create` gives them. */
-import { readVmDefaults } from '../../client/index.ts'
+import { VirtualMachineServiceService } from '@keelson/shared/api'
 import { cidrContains, type Values } from '../../resource/index.ts'
 import type { Session } from '../../verb/index.ts'
 import { firstAddress } from './subnets.ts'
@@ -13,7 +13,10 @@ export async function withSubnetDefaults(
   const isNew = ({ cidr }: Values): boolean =>
     !subnetsIn(stored).some((old) => cidrContains(String(cidr), String(old.cidr)))
   if (!subnetsIn(written).some(isNew)) return written
-  if (!(await readVmDefaults(await session.client())).subnetDefaults) return written
+
+  const client = await session.client()
+  const { subnetDefaults } = await client.call(VirtualMachineServiceService.getVmDefaults, {})
+  if (!subnetDefaults) return written
 
   const subnets = subnetsIn(written).map((subnet) =>
     isNew(subnet) ? { gateway: firstAddress(String(subnet.cidr)), dhcp: {}, ...subnet } : subnet,

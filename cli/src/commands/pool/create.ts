@@ -22,7 +22,7 @@ import {
   waitFlags,
 } from '../../verb/index.ts'
 import { checkDisks, confirmWipe, diskColumns, requireWipeConfirmable } from './disks.ts'
-import { coordinatorTooOld, encryptionOf, printCreated } from './encryption.ts'
+import { encryptionOf, printCreated } from './encryption.ts'
 import { POOL_KINDS, poolKindValue } from './kind.ts'
 import { waitForPool } from './wait.ts'
 
@@ -88,7 +88,7 @@ export const create = defineVerb({
       allowUnencrypted: flags.allowUnencrypted || undefined,
       dryRun,
     }
-    if (dryRun || encryption || disks.length > 0) {
+    if (dryRun || disks.length > 0) {
       await tryFirst(session, request)
       if (dryRun) return
     }
@@ -111,7 +111,6 @@ async function tryFirst(session: Session, request: CreateStoragePoolRequest): Pr
   const client = await session.client()
   const { createStoragePool } = StoragePoolServiceService
   const response = await client.call(createStoragePool, { ...request, dryRun: true })
-  if (request.spec?.encryption && !response.storagePool?.spec?.encryption) throw coordinatorTooOld()
 
   const { diskPlans } = response
   const subject = `pool/${request.spec?.node}/${request.name}`

@@ -1,4 +1,4 @@
-import { StorageClass, WatchType } from '@keelson/shared/api'
+import { WatchType } from '@keelson/shared/api'
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest'
 import { createFakeCluster, type FakeCluster, samplePool } from '../../testing/index.ts'
 
@@ -54,28 +54,5 @@ it.each([
       stderr: expect.stringContaining(message),
     })
     expect(revealed).toBe(0)
-  },
-)
-
-it.each([CREATE, 'class create secure --replicas 1'])(
-  '"%s --encrypted" stops after a dry run if the coordinator does not support encryption',
-  async (command) => {
-    const dryRuns: boolean[] = []
-
-    async function create({ dryRun }: { readonly dryRun: boolean }) {
-      dryRuns.push(dryRun)
-      return {
-        storagePool: samplePool(),
-        storageClass: StorageClass.fromPartial({ spec: { replicas: 1 } }),
-        diskPlans: [],
-      }
-    }
-
-    cluster.services = {
-      pools: { createStoragePool: create },
-      classes: { createStorageClass: create },
-    }
-    expect((await cluster.run(`${command} --encrypted`)).stderr).toContain('does not support')
-    expect(dryRuns).toEqual([true])
   },
 )

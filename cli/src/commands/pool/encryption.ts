@@ -54,13 +54,6 @@ function parseTangServer(value: string): TangServer {
   )
 }
 
-/** An older coordinator drops the fields that it does not know, which a dry run reveals. */
-export function coordinatorTooOld(): KeelsonError {
-  return new KeelsonError('FAILED_PRECONDITION', 'the coordinator does not support encryption', {
-    details: ['upgrade the coordinators first'],
-  })
-}
-
 /** The flags that create a pool with these settings. */
 export function encryptionFlags(encryption: PoolEncryption | undefined): string[] {
   if (!encryption) return []

@@ -70,7 +70,7 @@ function rowOf(one: TenantUsage): Row {
   }
 }
 
-/** An older coordinator reports none of these. */
+/** The columns after those of storage classes and devices. */
 const TRAILING = [
   'externalAddressHours',
   'backupGibHours',
@@ -81,8 +81,7 @@ const TRAILING = [
 ] as const
 
 function trailingColumnsOf(one: TenantUsage): Row {
-  const known = TRAILING.filter((field) => one[field] !== undefined)
-  return Object.fromEntries(known.map((field) => [field, Number(one[field])]))
+  return Object.fromEntries(TRAILING.map((field) => [field, Number(one[field] ?? 0)]))
 }
 
 function columnsOf(rows: readonly Row[]): Column<Row>[] {

@@ -126,7 +126,7 @@ export const unrescue: Verb = defineVerb({
   examples: ['vm rescue disable web', 'vm rescue disable web --force'],
   async run({ args: { name }, flags, session }) {
     const { dryRun, wait } = flags
-    const request = { name, dryRun, graceSeconds: await graceSecondsOf(session, flags) }
+    const request = { name, dryRun, graceSeconds: graceSecondsOf(flags) }
     const response = await (await session.client()).call(unrescueVirtualMachine, request)
     const { toJSON } = UnrescueVirtualMachineResponse
     const volume = response.virtualMachine?.status?.rescue?.volume
@@ -150,7 +150,7 @@ async function imageRequest(
   if (!image) throw usageError('--image is required', 'to list images: keelson image list')
 
   const cloudInit = await cloudInitOf(session.terminal.directory, flags)
-  const graceSeconds = await graceSecondsOf(session, flags)
+  const graceSeconds = graceSecondsOf(flags)
   const { meta } = await readVm(session, name)
   if ((await importIfMissing(session, image, meta?.tenant ?? '', dryRun)) && dryRun) {
     const outcome = 'would be imported first; the request can be checked only after that'

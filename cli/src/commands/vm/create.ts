@@ -15,7 +15,6 @@ import {
 } from '@keelson/shared/api'
 import { CODES, type Code, KeelsonError } from '@keelson/shared/errors'
 import { checkScopedName, scopeOf } from '@keelson/shared/model'
-import { readVmDefaults } from '../../client/index.ts'
 import { listJson, listView, outcomeView, rowView } from '../../resource/index.ts'
 import {
   argument,
@@ -54,7 +53,7 @@ import {
   ruleFlags,
   rulesOf,
 } from '../workload-flags/index.ts'
-import { descriptionFlags, warnIfNotStored, withDescription } from './description.ts'
+import { descriptionFlags, withDescription } from './description.ts'
 import { vmKind } from './kind.ts'
 import { readSpec } from './spec-file.ts'
 import { waitForRunning } from './wait.ts'
@@ -64,9 +63,6 @@ const FIRMWARE = {
   uefi: Firmware.FIRMWARE_UEFI,
   'uefi-secure-boot': Firmware.FIRMWARE_UEFI_SECURE_BOOT,
 } as const
-
-/** The size of a VM from an image, for coordinators up to 0.4.0, which have no defaults. */
-const USUAL = { cpu: 2, memory: 2n ** 31n }
 
 /** `vm create`. */
 export const create = defineVerb({
@@ -166,8 +162,6 @@ export const create = defineVerb({
     if (response.migrationWarning) session.progress.note(`Warning: ${response.migrationWarning}`)
     if (response.loginWarning) session.progress.warn(response.loginWarning)
 
-    warnIfNotStored(session, flags, response.virtualMachine?.spec)
-
     if (waits) response.virtualMachine &&= await waitForCreated(session, response.virtualMachine)
 
     const json = CreateVirtualMachineResponse.toJSON(response)
@@ -235,21 +229,17 @@ async function specOf(session: Session, flags: SpecValues): Promise<VirtualMachi
     flags.image !== undefined || hasImage(base) || flags.disk.some(({ spec }) => spec.image)
 
   const given = await cloudInitOf(directory, flags, base.cloudInit)
-  const hasDefaults =
-    isFromImage && (await readVmDefaults(await session.client())).defaults !== undefined
-
-  const newDisks = await disksWithImage(session, flags, hasDefaults)
+  const newDisks = disksWithImage(flags)
   const disks = [...base.disks, ...disksOf(newDisks, flags.volume, base.disks.length)]
 
   // A new system gets its host name and addresses from cloud-init, even without keys.
   const cloudInit: CloudInit | undefined =
     given ?? (isFromImage || flags.loginUser ? { sshKeys: [], userData: '' } : undefined)
 
-  const sized = isFromImage && !hasDefaults ? withSize(flags, base.compute) : flags
   return {
     ...base,
     runPolicy: flags.halted ? RunPolicy.RUN_POLICY_HALTED : base.runPolicy,
-    compute: withHardware(computeOf(sized, base.compute, hasDefaults), flags),
+    compute: withHardware(computeOf(flags, base.compute, isFromImage), flags),
     rules: rulesOf(flags, base.rules),
     priority: flags.priority ?? base.priority,
     disks,
@@ -261,12 +251,6 @@ async function specOf(session: Session, flags: SpecValues): Promise<VirtualMachi
       installGuestAgent: flags.guestAgent ? cloudInit.installGuestAgent : false,
     },
   }
-}
-
-/** The flags with the usual size, where neither they nor the file have one. */
-function withSize(flags: SpecValues, base: ComputeDemand | undefined): SpecValues {
-  const cpu = flags.cpu ?? (base?.vcpus || USUAL.cpu)
-  return { ...flags, cpu, memory: flags.memory ?? (base?.memoryBytes || USUAL.memory) }
 }
 
 function withHardware(

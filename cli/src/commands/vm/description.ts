@@ -1,6 +1,6 @@
 /** The flags for a VM's display name and description. */
 import type { VirtualMachineSpec } from '@keelson/shared/api'
-import { type Arguments, type Invocation, type Session, valueFlag } from '../../verb/index.ts'
+import { type Arguments, type Invocation, valueFlag } from '../../verb/index.ts'
 
 /** For `vm create` and `vm update`. */
 export const descriptionFlags = {
@@ -18,15 +18,4 @@ type Texts = Invocation<Arguments, typeof descriptionFlags>['flags']
 export function withDescription(spec: VirtualMachineSpec, given: Texts): VirtualMachineSpec {
   const { description = spec.description, displayName = spec.displayName } = given
   return { ...spec, description, displayName }
-}
-
-/** Coordinators up to 0.4.0 drop both fields without an error. */
-export function warnIfNotStored(
-  { progress }: Session,
-  given: Texts,
-  stored: VirtualMachineSpec | undefined,
-): void {
-  if ((given.description || given.displayName) && !stored?.description && !stored?.displayName) {
-    progress.warn('upgrade the coordinator to store a display name or description')
-  }
 }

@@ -5,11 +5,10 @@
 
 import type { FloatingIp, Router, VirtualMachine } from '@keelson/shared/api'
 import { virtualMachinePhaseCodec } from '@keelson/shared/codec'
-import { isCode } from '@keelson/shared/errors'
 import { localName, qualifiedName } from '@keelson/shared/model'
 import { listAll } from '../../noun/index.ts'
 import { toJson } from '../../output/index.ts'
-import { defineVerb, type Session, text, type Verb } from '../../verb/index.ts'
+import { defineVerb, text, type Verb } from '../../verb/index.ts'
 
 interface Host {
   readonly name: string
@@ -35,7 +34,7 @@ export const inventory: Verb = defineVerb({
     const [vms, routers, reserved] = await Promise.all([
       listAll<VirtualMachine>(session, 'VirtualMachine', { labelSelector: selector, tenant }),
       listAll<Router>(session, 'Router', {}),
-      listReservedIps(session),
+      listAll<FloatingIp>(session, 'FloatingIp', {}),
     ])
 
     const floatingIps = new Map(
@@ -44,7 +43,7 @@ export const inventory: Verb = defineVerb({
         .map(({ address, virtualMachine }) => [virtualMachine, address]),
     )
 
-    for (const { spec, status } of reserved) {
+    for (const { spec, status } of reserved.items) {
       if (spec && status?.internalAddress) floatingIps.set(spec.virtualMachine, status.address)
     }
 
@@ -57,16 +56,6 @@ export const inventory: Verb = defineVerb({
     })
   },
 })
-
-/** An older coordinator has none. */
-async function listReservedIps(session: Session): Promise<readonly FloatingIp[]> {
-  try {
-    return (await listAll<FloatingIp>(session, 'FloatingIp', {})).items
-  } catch (error) {
-    if (isCode(error, 'UNIMPLEMENTED')) return []
-    throw error
-  }
-}
 
 function hostOf({ meta, status }: VirtualMachine, floatingIps: ReadonlyMap<string, string>): Host {
   const { labels, name, tenant = '', uid } = meta!

@@ -9,8 +9,6 @@ import {
   type VirtualMachine,
   VirtualMachineServiceService,
 } from '@keelson/shared/api'
-import { KeelsonError } from '@keelson/shared/errors'
-import { readVmDefaults } from '../../client/index.ts'
 import { usageError } from '../../errors/index.ts'
 import { chosenNames, runForEachResource, selectionFlags } from '../../noun/index.ts'
 import type { View } from '../../output/index.ts'
@@ -225,7 +223,7 @@ async function setRunning(
     ? { virtualMachine: await power(session, before, action, options), placementReport: undefined }
     : await client.call(updateVirtualMachine, {
         ...request,
-        graceSeconds: await graceSecondsOf(session, options),
+        graceSeconds: graceSecondsOf(options),
       })
 
   return {
@@ -236,20 +234,12 @@ async function setRunning(
 }
 
 /** The `grace_seconds` of a request, from `graceFlags`. */
-export async function graceSecondsOf(
-  session: Session,
-  { force, gracePeriod }: PowerOptions,
-): Promise<number | undefined> {
+export function graceSecondsOf({ force, gracePeriod }: PowerOptions): number | undefined {
   if (force && gracePeriod !== undefined) throw usageError('use either --force or --grace-period')
 
   const graceMs = force ? 0 : gracePeriod
   if (graceMs === undefined) return undefined
   if (graceMs > 86_400_000) throw usageError('--grace-period must be at most 24h')
-
-  // Coordinators without VM defaults would silently ignore the grace period too.
-  if (!(await readVmDefaults(await session.client())).defaults) {
-    throw new KeelsonError('UNIMPLEMENTED', 'upgrade the coordinator to choose a grace period')
-  }
 
   return Math.ceil(graceMs / 1_000)
 }
@@ -278,7 +268,7 @@ async function power(
     name,
     action,
     dryRun: options.dryRun,
-    graceSeconds: await graceSecondsOf(session, options),
+    graceSeconds: graceSecondsOf(options),
     seenStarts: status?.starts ?? 0,
   }
 

@@ -34,7 +34,7 @@ import {
   type NewInterfaceRequest,
   network,
 } from '../workload-flags/index.ts'
-import { descriptionFlags, warnIfNotStored, withDescription } from './description.ts'
+import { descriptionFlags, withDescription } from './description.ts'
 import { hardwareFlags, withHardwareChanges } from './hardware-flags.ts'
 import { vmKind } from './kind.ts'
 import { readSpec } from './spec-file.ts'
@@ -148,7 +148,6 @@ export const update = defineVerb({
     }
 
     const response = await (changesSpec ? sendSpec() : send(0n))
-    warnIfNotStored(session, flags, response.virtualMachine?.spec)
     if (!flags.dryRun) return tellChange(session, response, changesSpec)
 
     const json = UpdateVirtualMachineResponse.toJSON(response)

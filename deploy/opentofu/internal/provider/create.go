@@ -44,11 +44,7 @@ func (r managed) createNew(ctx context.Context, plan api.Object) (api.Object, er
 	if err != nil {
 		return nil, err
 	}
-	draft, err := r.itemIn(response)
-	if err != nil {
-		return nil, err
-	}
-	id := draft.Text("id")
+	id := r.itemIn(response).Text("id")
 	if _, isTaken := r.cluster.created.LoadOrStore(r.noun+"/"+id, true); isTaken {
 		return nil, fmt.Errorf("the configuration defines %s %q more than once", r.noun, id)
 	}
@@ -66,7 +62,7 @@ func (r managed) createNew(ctx context.Context, plan api.Object) (api.Object, er
 	if err != nil {
 		return nil, err
 	}
-	return r.itemIn(response)
+	return r.itemIn(response), nil
 }
 
 func (r managed) adopt(ctx context.Context, plan api.Object) (api.Object, error) {

@@ -4,7 +4,6 @@ package provider
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"regexp"
 	"strings"
@@ -93,12 +92,8 @@ type service struct {
 	cluster *cluster
 }
 
-func (s service) itemIn(response api.Object) (api.Object, error) {
-	item := s.itemFrom(response.Object(snakeCase(s.message)))
-	if item["id"] == nil {
-		return nil, errors.New("the provider needs Keelson 0.4.0 or later on all coordinators")
-	}
-	return item, nil
+func (s service) itemIn(response api.Object) api.Object {
+	return s.itemFrom(response.Object(snakeCase(s.message)))
 }
 
 func (s service) get(ctx context.Context, name string) (api.Object, error) {
@@ -106,7 +101,7 @@ func (s service) get(ctx context.Context, name string) (api.Object, error) {
 	if err != nil {
 		return nil, err
 	}
-	return s.itemIn(response)
+	return s.itemIn(response), nil
 }
 
 // find returns the observed item of a state. It is nil if the item was deleted, even if another

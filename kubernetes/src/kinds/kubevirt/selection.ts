@@ -3,7 +3,6 @@
  * chosen it to run a VM.
  */
 import type { VirtualMachine } from '@keelson/shared/api'
-import { isCode } from '@keelson/shared/errors'
 import type { Controller } from '../../controllers/index.ts'
 import type { ControllerContext } from '../context.ts'
 import { CRD_KIND } from '../published/index.ts'
@@ -19,7 +18,7 @@ export function reportKubeVirt({ api, cluster }: ControllerContext): Controller 
     follow: (look) => look(`${VIRTUAL_MACHINES.plural}.kubevirt.io`),
     async reconcile(definition) {
       const installed = (await api.get(CRD_KIND, definition)) !== undefined
-      await cluster.api.virtualMachines.reportKubeVirt({ installed }).catch(ignoreOlderCoordinator)
+      await cluster.api.virtualMachines.reportKubeVirt({ installed })
       return REPORT_INTERVAL_MS
     },
   }
@@ -33,13 +32,6 @@ export async function isForKubeVirt(
   if (status?.engine) return status.engine.name === ENGINE
   if (meta!.kubernetes) return true
 
-  const answer = await cluster.api.virtualMachines
-    .getVmEngine({ virtualMachine: meta!.name })
-    .catch(ignoreOlderCoordinator)
-
-  return answer === undefined || answer.status?.engine === ENGINE
-}
-
-function ignoreOlderCoordinator(error: unknown): undefined {
-  if (!isCode(error, 'UNIMPLEMENTED')) throw error
+  const answer = await cluster.api.virtualMachines.getVmEngine({ virtualMachine: meta!.name })
+  return answer.status?.engine === ENGINE
 }

@@ -104,23 +104,16 @@ describe('a node in a rolling reboot', () => {
     expect(log).toEqual(['restart n1 b0-1', 'restore'])
   })
 
-  it.each([
-    [
-      'enters maintenance mode and keeps its replicas if its VMs are to be moved',
-      new Date(0),
-      ['keepReplicas true'],
-    ],
-    ['is not drained if the coordinator does not support maintenance mode', undefined, []],
-  ])('%s', async (_, maintenanceUntil, drains) => {
+  it('enters maintenance mode and keeps its replicas if its VMs are to be moved', async () => {
     cluster.services.nodes = {
       ...cluster.services.nodes,
-      async drainNode({ dryRun, keepReplicas }) {
-        if (!dryRun) log.push(`keepReplicas ${keepReplicas}`)
-        return { operation: '', blockers, steps: [], copyBytes: 0n, maintenanceUntil }
+      async drainNode({ keepReplicas }) {
+        log.push(`keepReplicas ${keepReplicas}`)
+        return { operation: '', blockers, steps: [], copyBytes: 0n }
       },
     }
     await fleetOf({ moveVms: true }).begin('n1')
-    expect(log).toEqual(drains)
+    expect(log).toEqual(['keepReplicas true'])
   })
 
   it('stays cordoned if it was cordoned before the run', async () => {

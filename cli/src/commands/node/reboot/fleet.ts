@@ -21,7 +21,6 @@ import {
   volumesOn,
   watchHealth,
 } from '../agent-health.ts'
-import { supportsMaintenance } from '../maintenance-mode.ts'
 import {
   formatRebootMarker,
   REBOOT_LABEL,
@@ -143,8 +142,7 @@ export function createFleet({
       const duty = node.spec?.schedulable || mark?.duty === 'uncordon' ? 'uncordon' : 'keep'
       await update(name, { bootId, beganAt: clock.now(), duty }, false)
 
-      const keepReplicas =
-        moveVms && duty === 'uncordon' && (await supportsMaintenance(client, name))
+      const keepReplicas = moveVms && duty === 'uncordon'
       if (!isDraining && !keepReplicas) return
 
       const request = { name, concurrency: 0, dryRun: false, keepReplicas }

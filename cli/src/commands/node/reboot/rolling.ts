@@ -1,7 +1,6 @@
 /** Checks nodes and reboots them in turn, for `node reboot` and the Talos commands. */
 import { NodeServiceService, type PlanMaintenanceResponse } from '@keelson/shared/api'
 import { errorChain, KeelsonError } from '@keelson/shared/errors'
-import type { Client } from '../../../client/index.ts'
 import type { Session } from '../../../verb/index.ts'
 import { findNode } from '../agent-health.ts'
 import { createFleet, type FleetOptions } from './fleet.ts'
@@ -50,7 +49,12 @@ export async function prepareRollingReboot(
   const fleet = createFleet({ ...rebooter, client, clock, isDraining: drain, moveVms })
   return {
     checks: checkNodes(await lookAtAll(session, names, fleet, rebooter, flags)),
-    plan: async () => (drain ? undefined : planReboots(client, names, maxUnavailable, moveVms)),
+    async plan() {
+      if (drain) return undefined
+
+      const request = { names: [...names], labelSelector: '', drain, maxUnavailable, moveVms }
+      return client.call(NodeServiceService.planMaintenance, request)
+    },
     async run(again = []) {
       for (const name of again) await fleet.repeat(name)
       const patienceMs = session.givenTimeoutMs ?? REBOOT_PATIENCE_MS
@@ -58,22 +62,6 @@ export async function prepareRollingReboot(
       refuseUnfinished(session, await rebootAll(names, fleet, options))
       await fleet.forget(names)
     },
-  }
-}
-
-/** The reboot order; undefined if the coordinator does not support planning it yet. */
-async function planReboots(
-  client: Client,
-  names: readonly string[],
-  maxUnavailable: number,
-  moveVms: boolean,
-): Promise<PlanMaintenanceResponse | undefined> {
-  const request = { names: [...names], labelSelector: '', drain: false, maxUnavailable, moveVms }
-  try {
-    return await client.call(NodeServiceService.planMaintenance, request)
-  } catch (error) {
-    if (error instanceof KeelsonError && error.code === 'UNIMPLEMENTED') return undefined
-    throw error
   }
 }
 

@@ -12,7 +12,6 @@ import {
   UpdateVirtualMachineRequest,
   type VirtualMachine,
   VirtualMachineServiceService,
-  type VirtualMachineSpec,
 } from '@keelson/shared/api'
 import { isCode, KeelsonError } from '@keelson/shared/errors'
 import { FIRMWARE_SLOT_BYTES } from '@keelson/shared/firmware-state'
@@ -68,7 +67,7 @@ export async function importVm(context: ImportContext, report: ImportReport): Pr
   }
 
   // This also shows a lack of capacity, so that it is known before the source is shut down.
-  if (problems.length > 0 || hasSectorSize(plan.spec)) {
+  if (problems.length > 0) {
     problems.push(...(await clusterProblems(context, request)))
   }
 
@@ -85,10 +84,6 @@ export async function importVm(context: ImportContext, report: ImportReport): Pr
   const disks = started.virtualMachine?.spec?.disks ?? []
   if (plan.firmware.length > 0 && !disks.some(({ bus }) => bus === DiskBus.DISK_BUS_FIRMWARE)) {
     report.notKept.push('the UEFI variables and TPM state, which need the libvirt engine')
-  }
-
-  if (plan.spec.smbiosUuid && !started.virtualMachine?.spec?.smbiosUuid) {
-    report.notKept.push('the SMBIOS UUID, which needs an upgrade of the cluster')
   }
 
   if (vm.startsAtBoot) {
@@ -115,20 +110,15 @@ export async function importVm(context: ImportContext, report: ImportReport): Pr
   report.virtualMachine = await findVm(context, name)
 }
 
-function hasSectorSize(spec: VirtualMachineSpec | undefined): boolean {
-  return spec?.disks.some(({ sectorSizeBytes }) => sectorSizeBytes) ?? false
-}
-
-/** Tries the request in a dry run. An older coordinator ignores the fields that it lacks. */
+/** Tries the request in a dry run. */
 async function clusterProblems(
   { session }: ImportContext,
   request: ImportVirtualMachineRequest,
 ): Promise<string[]> {
   const client = await session.client()
   try {
-    const { virtualMachine } = await client.call(importVirtualMachine, { ...request, dryRun: true })
-    const isIgnored = hasSectorSize(request.spec) && !hasSectorSize(virtualMachine?.spec)
-    return isIgnored ? ['the cluster supports only 512-byte sectors; upgrade it first'] : []
+    await client.call(importVirtualMachine, { ...request, dryRun: true })
+    return []
   } catch (error) {
     return [KeelsonError.from(error).message]
   }
