@@ -66,7 +66,7 @@ beforeAll(async () => {
   await until("the node's inventory and capabilities", async () => {
     const node = await ok(`node show ${cluster.node} -o json`, ADMIN)
     const { code } = await run('vm import erp --from erp.ova --dry-run')
-    return (node.includes('image-sandbox') && code === 0) || undefined
+    return (node.includes('"image"') && code === 0) || undefined
   })
 })
 afterAll(() => cluster?.[Symbol.asyncDispose]())

@@ -270,7 +270,7 @@ it('a password reset reaches the guest once, after all checks, and is not stored
       idempotencyKey: 'a',
     })
 
-  await expect(reset()).rejects.toThrow('needs an upgrade')
+  await expect(reset()).rejects.toThrow('cannot reset passwords')
 
   const sent = vi.spyOn(cluster.term().dispatcher, 'setGuestPassword').mockResolvedValue()
   await expect(reset({ password: 'a\nbin:b' })).rejects.toThrow('password: must have')

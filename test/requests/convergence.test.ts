@@ -87,13 +87,8 @@ it.each([
   }
 
   const speakers = phases.flatMap((phase, index) => {
-    const { status, ...node } = cluster.state.nodes.get(`n${index}`)!
     const assignment = { kind: 'bgp', name: 'uplink', node: `n${index}`, phase, message: '' }
-    const capabilities = [...status.capabilities, 'bgp']
-    return [
-      { kind: 'node', id: `n${index}`, value: { ...node, status: { ...status, capabilities } } },
-      { kind: 'hostItem', id: `n${index}/bgp/uplink`, value: assignment },
-    ]
+    return [{ kind: 'hostItem', id: `n${index}/bgp/uplink`, value: assignment }]
   })
 
   const routed = {

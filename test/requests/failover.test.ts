@@ -66,7 +66,7 @@ type Scene = Awaited<ReturnType<typeof startScene>>
 describe('on an offline node', () => {
   it.each([
     ['by default', 30, {}],
-    ['without the watchdog service, as with 0.4.0', 60, { capabilities: AGENT_ONLY }],
+    ['without the watchdog service, as on Talos', 60, { capabilities: AGENT_ONLY }],
     ['if DRBD pings rarely', 42.5, { replication: { options: { 'net.ping-int': '10' } } }],
   ])('a VM fails over %s after %d s', async (_, seconds, options) => {
     const scene = await startScene(options)

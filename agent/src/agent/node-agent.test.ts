@@ -66,7 +66,13 @@ describe('the agent of a real node', () => {
     const hello = await session.stream[Symbol.asyncIterator]().next()
     expect(hello.value.message).toMatchObject({
       $case: 'hello',
-      value: { node: 'n1', capabilities: ['file', 'luks', 'ca-rotation'], simulated: false },
+      value: {
+        node: 'n1',
+        simulated: false,
+        // A coordinator of 0.5.0 checks these.
+        takesDeltas: true,
+        capabilities: expect.arrayContaining(['file', 'luks', 'ca-rotation', 'machine-tuning']),
+      },
     })
     expect(coordinator.enrolled[0]).toMatchObject({ node: 'n1', labels: { rack: 'a' } })
     await first.stop()

@@ -1,11 +1,5 @@
 /** The VM driver: runs the node's VMs with libvirt. */
 
-import {
-  DISK_COPY_CAPABILITY,
-  SPARSE_COPY_CAPABILITY,
-  VM_IMPORTED_HARDWARE,
-  VM_TUNING,
-} from '@keelson/shared/node-items'
 import type { DriverContext, ItemDriver, TrackedItem } from '../reconcile/index.ts'
 import { isDiskCopyStep, performDiskCopy } from './disk-copy/index.ts'
 import { inspectVm, type SharedDomainSettings, type TrackedVm, type VmStep } from './inspect.ts'
@@ -15,12 +9,7 @@ import { pauseGuests } from './pause.ts'
 import { performStep } from './perform.ts'
 import { createVmServices, openVmBackends, type VmBackends, type VmDriverDeps } from './services.ts'
 import { readDesiredVm, specOf } from './spec.ts'
-import {
-  LIVE_MIGRATION_CAPABILITY,
-  PAUSE_CAPABILITY,
-  TPM_CAPABILITY,
-  WATCHDOG_CAPABILITY,
-} from './status.ts'
+import { LIVE_MIGRATION_CAPABILITY, TPM_CAPABILITY, WATCHDOG_CAPABILITY } from './status.ts'
 
 /**
  * Creates the driver that reconciles this node's VMs with libvirt. The reconcile loop passes the
@@ -105,13 +94,8 @@ export function createVmDriver(
     repeatsSteps: true,
     capabilities: () => [
       ...(hypervisor.isAvailable ? ['machine'] : []),
-      DISK_COPY_CAPABILITY,
-      ...(services.system.copyServers ? [SPARSE_COPY_CAPABILITY] : []),
       LIVE_MIGRATION_CAPABILITY,
-      PAUSE_CAPABILITY,
       WATCHDOG_CAPABILITY,
-      VM_TUNING,
-      VM_IMPORTED_HARDWARE,
       // The node's default machine type, once it is known.
       ...hypervisor.machineTypes.slice(0, 1),
       ...(hypervisor.hasTpm ? [TPM_CAPABILITY] : []),

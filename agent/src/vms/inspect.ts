@@ -163,7 +163,7 @@ export async function inspectVm(
 
   const report = withHardware(buildVmReport(plan, desired.spec, record.startedAt, addresses), input)
 
-  const relayReason = input.outgoing?.relayReason ?? options.arrivals.relayReason(uid)
+  const relayReason = input.outgoing?.relayReason
   const cpuFeatures = await readCpuFeatures(vm, input, options, signal)
   return {
     report: { ...report, status: { ...report.status, cpuFeatures, relayReason } },

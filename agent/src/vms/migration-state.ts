@@ -14,6 +14,6 @@ export interface OutgoingMigrationState {
 
 /** The reply of a target node that is ready for the VM. */
 export interface TargetReadiness {
-  /** Sizes of the VM's volumes on that node, by name; absent if its agent does not report them. */
-  readonly sizesBytes?: Readonly<Record<string, number>>
+  /** Sizes of the VM's volumes on that node, by name. */
+  readonly sizesBytes: Readonly<Record<string, number>>
 }

@@ -3,12 +3,8 @@
  * wait for their volumes.
  */
 import {
-  DISK_COPY_CAPABILITY,
   type DiskCopyStatus,
   type ItemReport,
-  SPARSE_COPY_CAPABILITY,
-  VM_IMPORTED_HARDWARE,
-  VM_TUNING,
   type VmState,
   WATCHDOG_SERVICE_CAPABILITY,
 } from '@keelson/shared/node-items'
@@ -17,7 +13,6 @@ import type { BatchDriver, DriverContext } from '../reconcile/index.ts'
 import { type DesiredVm, readDesiredVm, specOf, volumesOf } from './spec.ts'
 import {
   LIVE_MIGRATION_CAPABILITY,
-  PAUSE_CAPABILITY,
   plainReport,
   TPM_CAPABILITY,
   WATCHDOG_CAPABILITY,
@@ -157,13 +152,8 @@ export function simulateVms({ clock, cluster, wake }: DriverContext): BatchDrive
     // Simulated guests do not write, so a partitioned node has nothing to stop.
     capabilities: () => [
       'machine',
-      DISK_COPY_CAPABILITY,
-      SPARSE_COPY_CAPABILITY,
       LIVE_MIGRATION_CAPABILITY,
-      PAUSE_CAPABILITY,
       TPM_CAPABILITY,
-      VM_TUNING,
-      VM_IMPORTED_HARDWARE,
       WATCHDOG_CAPABILITY,
       WATCHDOG_SERVICE_CAPABILITY,
     ],

@@ -8,8 +8,6 @@ import type { VmSpec } from './spec.ts'
 export const LIVE_MIGRATION_CAPABILITY = 'machine-move'
 /** The agent kills VMs whose volumes have lost quorum. */
 export const WATCHDOG_CAPABILITY = 'machine-watchdog'
-/** The capability to pause a guest for a snapshot of its unreplicated disks. */
-export const PAUSE_CAPABILITY = 'machine-pause'
 /** The node can give VMs a TPM. */
 export const TPM_CAPABILITY = 'tpm'
 

@@ -36,7 +36,7 @@ export interface VmSystem {
   readonly openDevice: typeof openBlockDevice
   removeStaleNode(uid: string, link: string): Promise<void>
   removeSeed(uid: string): Promise<void>
-  /** Absent if the node cannot make sparse copies. */
+  /** Absent in the simulation, which makes only full copies. */
   readonly copyServers?: CopyServers
 
   createConsoleDirectory(): Promise<void>

@@ -19,8 +19,8 @@ export interface ImageFileCopiesDeps extends Omit<MetricsReplicationDeps, 'readi
 }
 
 const PERIOD_MS = 10_000
-/** The other coordinator lacks the file too, is down, or is of an older release. */
-const EXPECTED = ['NOT_FOUND', 'UNAVAILABLE', 'UNIMPLEMENTED'] as const
+/** The other coordinator lacks the file too, or is down. */
+const EXPECTED = ['NOT_FOUND', 'UNAVAILABLE'] as const
 
 /** Copies missing files, and removes those of deleted images. */
 export function startImageFileCopies(deps: ImageFileCopiesDeps): ReconcileLoop {

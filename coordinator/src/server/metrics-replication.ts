@@ -51,8 +51,8 @@ export function startMetricsReplication(deps: MetricsReplicationDeps): Reconcile
           await readings.copy(sourceAt(channel, signal), clock.now())
           problems.delete(address)
         } catch (error) {
-          // An unreachable or older coordinator is not a metrics problem.
-          if (isCode(error, 'UNAVAILABLE') || isCode(error, 'UNIMPLEMENTED')) continue
+          // An unreachable coordinator is not a metrics problem.
+          if (isCode(error, 'UNAVAILABLE')) continue
 
           const problem = errorChain(error)
           if (signal.aborted || problems.get(address) === problem) continue

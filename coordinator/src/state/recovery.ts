@@ -13,7 +13,7 @@ import type { ReadonlyTable } from './table.ts'
 /** A guest that the restored records do not account for. It is left running. */
 export interface UnmanagedVm {
   readonly uid: string
-  /** Empty if its agent is too old to report it. */
+  /** Empty if its node has not saved the name. */
   readonly name: string
   /** Reserved until the guest is deleted. */
   readonly ports: readonly { readonly network: string; readonly addresses: readonly string[] }[]

@@ -1,11 +1,5 @@
-/**
- * Defines the CA rotation capability and the revoked-certificate error, which the coordinator's
- * pure logic shares with the TLS code.
- */
+/** The revoked-certificate error, which the coordinator's pure logic shares with the TLS code. */
 import { KeelsonError } from '../errors/index.ts'
-
-/** Capability of an agent that follows a CA rotation. */
-export const CA_ROTATION_CAPABILITY = 'ca-rotation'
 
 /** The refusal of a revoked node. */
 export function certificateRevoked(node: string): KeelsonError {

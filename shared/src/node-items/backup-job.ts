@@ -86,7 +86,7 @@ const task = v.variant('type', [
     volumeUid: itemUid,
     /** The new volume reads as zeros, so only what the job writes is read back. */
     isZeroed: v.optional(v.boolean()),
-    /** The volume has other data. Older agents notice that when they read it back, and retry. */
+    /** The volume has other data. */
     erasesFirst: v.optional(v.boolean()),
   }),
   /** Reads the manifest and all layers, and compares checksums. */

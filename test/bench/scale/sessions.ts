@@ -18,7 +18,7 @@ import { helloOf, modelReport } from '@keelson/coordinator/testing'
 import { AgentServiceService } from '@keelson/shared/agent-api'
 import { agentMessageCodec, coordinatorMessageCodec } from '@keelson/shared/codec'
 import { CODES } from '@keelson/shared/errors'
-import type { AgentMessage } from '@keelson/shared/model'
+import { type AgentMessage, type DesiredState, withDelta } from '@keelson/shared/model'
 import { createSigningRequest, type KeyPairPem, loadAuthority, nodeUri } from '@keelson/shared/pki'
 import { systemClock, systemRng } from '@keelson/shared/runtime'
 import { hostName, modelOf, POOL_SIZE } from './state.ts'
@@ -114,6 +114,7 @@ async function createHost(index: number) {
   const ports = index % 2 === 0 ? order.ports : order.ports.toReversed()
   let server = Math.floor(index / 2)
   let ledgerGeneration = 0
+  let desired: DesiredState | undefined
   let readAt = Date.now() - systemRng.next() * READINGS_EVERY_MS
 
   const send = (message: AgentMessage) => {
@@ -182,10 +183,10 @@ async function createHost(index: number) {
     if (message.type === 'welcome') {
       welcomes++
       machine.welcomed(Date.now(), message.welcome.heartbeatIntervalMs)
-    } else if (message.type === 'desired') {
-      // Whole documents only: the hello asks for no others.
-      ledgerGeneration = message.desired.generation
-      send({ type: 'observed', observed: modelReport(message.desired, { pool: () => POOL_SIZE }) })
+    } else if (message.type === 'desired' || message.type === 'delta') {
+      desired = message.type === 'desired' ? message.desired : withDelta(desired, message.delta)
+      ledgerGeneration = desired.generation
+      send({ type: 'observed', observed: modelReport(desired, { pool: () => POOL_SIZE }) })
     }
   }
 

@@ -54,14 +54,7 @@ const QUOTA = {
   snapshots: 8,
 }
 
-const CAPABILITIES = [
-  'transfer',
-  'machine-disk-copy',
-  'machine-sparse-copy',
-  'volumeCopy',
-  'volumeExport',
-  'volumeImport',
-]
+const CAPABILITIES = ['transfer', 'volumeCopy', 'volumeExport', 'volumeImport']
 
 /** Every VM runs, and every volume has a backup and a scheduled snapshot. */
 export async function startWorld(seed: number): Promise<TestCluster> {

@@ -274,7 +274,7 @@ describe("the agent's session with the coordinator", () => {
   it("uses a desired state that it refused to store as the base for the coordinator's next delta", async () => {
     const { clock, inside, session, peers, take, welcome } = setup()
     await clock.settle()
-    expect(take()).toMatchObject([{ hello: { takesDeltas: true } }])
+    expect(take()).toMatchObject([{ type: 'hello' }])
     welcome()
 
     const pool = { uid: 'p', name: 'p', kind: 'FILE', path: '/p', intent: 'Present' } as const

@@ -138,7 +138,6 @@ export function startSession(options: SessionOptions): Session {
   /** Runs a link until it ends. */
   async function carry(link: SessionLink): Promise<void> {
     const abilities = {
-      takesDeltas: true,
       ...(content.holdersOf && { tellsHolders: true }),
       ...(content.consoles && { opensConsoles: true, capturesScreens: true }),
       ...(content.consoles?.hasDisplays && { opensDisplays: true }),

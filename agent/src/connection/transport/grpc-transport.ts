@@ -2,6 +2,7 @@
  * Carries the agent's session with the coordinator over gRPC. Messages are protobuf here and
  * nowhere else in the agent.
  */
+
 import { createHash } from 'node:crypto'
 import { AgentServiceService, type TrustNotice } from '@keelson/shared/agent-api'
 import { agentMessageCodec, coordinatorMessageCodec } from '@keelson/shared/codec'
@@ -14,10 +15,10 @@ import {
   createChannel,
   openSession,
 } from '@keelson/shared/grpc'
-import { type AgentMessage, CA_ROTATION_CAPABILITY } from '@keelson/shared/model'
 import type { KeyPairPem } from '@keelson/shared/pki'
 import type { NodeDriverDeps } from '../../reconcile/index.ts'
 import type { SessionLink, SessionTransport } from '../session/index.ts'
+import { forPreviousRelease } from './previous-release.ts'
 
 /** What the transport shows when it connects. */
 export interface CredentialSource {
@@ -98,7 +99,7 @@ export function createGrpcTransport(options: GrpcTransportOptions): GrpcTranspor
 
         return {
           [Symbol.asyncIterator]: () => incoming(session),
-          send: (message) => session.send(agentMessageCodec.write(withCapability(message))),
+          send: (message) => session.send(agentMessageCodec.write(forPreviousRelease(message))),
           close: () => session.close(new KeelsonError('CANCELLED', 'the agent closed the session')),
         }
       } catch (error) {
@@ -146,14 +147,6 @@ export function createGrpcTransport(options: GrpcTransportOptions): GrpcTranspor
       channel = undefined
     },
   }
-}
-
-/** Trust notices end at this transport, so it announces the support for them. */
-function withCapability(message: AgentMessage): AgentMessage {
-  if (message.type !== 'hello') return message
-
-  const capabilities = [...message.hello.capabilities, CA_ROTATION_CAPABILITY]
-  return { ...message, hello: { ...message.hello, capabilities } }
 }
 
 /**

@@ -93,7 +93,7 @@ describe('OVN networks across two nodes', () => {
     await h2!.vswitch.kill('daemon')
     expect(await reached()).toEqual(['', ''])
     await h2!.vswitch.kill('server')
-    await expect.poll(() => h2!.told().kinds).toEqual(['routed-networks'])
+    await expect.poll(() => h2!.told().kinds).toEqual([])
     expect(h2!.told().observed[0]).toMatchObject({ phase: 'Ready' })
     await h2!.boot()
     await expect.poll(reached).toEqual(NAMES)

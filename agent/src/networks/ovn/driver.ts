@@ -2,7 +2,6 @@
  * The OVN driver: writes the node's desired networks, ports, routers and security groups to its
  * local OVN databases.
  */
-import { ROUTED_NETWORKS } from '@keelson/shared/node-items'
 import type { BatchDriver, DriverContext } from '../../reconcile/index.ts'
 import {
   type Operation,
@@ -176,8 +175,7 @@ export function createOvnDriver(
     name: 'networks',
     kinds: KINDS,
     periodMs: PERIOD_MS,
-    capabilities: () =>
-      isInstalled && nodeSwitch.tables() ? [...KINDS, ROUTED_NETWORKS] : [ROUTED_NETWORKS],
+    capabilities: () => (isInstalled && nodeSwitch.tables() ? KINDS : []),
     accept(desired) {
       items = new Set(desired)
       wanted = readDesiredNetworking(desired, node)

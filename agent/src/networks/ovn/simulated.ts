@@ -1,7 +1,6 @@
 /**
  * The network driver of simulated nodes. It validates like the real one, and carries no packets.
  */
-import { ROUTED_NETWORKS } from '@keelson/shared/node-items'
 import type { BatchDriver } from '../../reconcile/index.ts'
 import {
   type DesiredNetworking,
@@ -23,7 +22,7 @@ export function simulateNetworks(node: string): BatchDriver<NetworkKind> {
     mode: 'Batch',
     name: 'networks',
     kinds: KINDS,
-    capabilities: () => [...KINDS, ROUTED_NETWORKS],
+    capabilities: () => KINDS,
     accept(items) {
       problems = { ...problems, refusals: readDesiredNetworking(items, node).refusals }
       known = { ...NO_OBSERVED_NETWORKING, settled: new Set(items) }

@@ -56,7 +56,7 @@ export function createImageDriver(
   return {
     mode: 'Item',
     kind: 'image',
-    capabilities: () => (hasQemuImg ? ['image', 'image-sandbox'] : []),
+    capabilities: () => (hasQemuImg ? ['image'] : []),
     accept(items) {
       desiredUids = new Set(items.keys())
 

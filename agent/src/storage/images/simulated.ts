@@ -13,7 +13,7 @@ export function simulateImages(): BatchDriver<'image'> {
     mode: 'Batch',
     name: 'images',
     kinds: ['image'],
-    capabilities: () => ['image', 'image-sandbox'],
+    capabilities: () => ['image'],
     report({ spec }) {
       const written = specField('image', spec, 'volumes')?.map(({ uid }) => uid)
       const sizeBytes = Math.min(SIZE_BYTES, specField('image', spec, 'maxSizeBytes') ?? SIZE_BYTES)

@@ -74,7 +74,8 @@ export async function performDiskCopy(
 
     // A retry keeps the recorded choice between a sparse and a full copy, because QEMU may still be
     // running the job of the earlier attempt.
-    const isSparse = !isFirmware && (record.diskCopy ?? wanted!.diskCopy!).isSparse === true
+    const canBeSparse = !isFirmware && servers !== undefined
+    const isSparse = canBeSparse && (record.diskCopy ?? wanted!.diskCopy!).isSparse === true
     await updateCopyRecord({ isSparse, isStarted: false })
     if (!isFirmware) await startJob(isSparse)
 

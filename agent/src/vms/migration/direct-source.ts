@@ -62,10 +62,6 @@ export async function openDirectRoute(
     try {
       return await negotiate(uid, peer, options, signal)
     } catch (error) {
-      if (isCode(error, 'UNIMPLEMENTED')) {
-        throw new KeelsonError('UNIMPLEMENTED', `the agent on ${peer.node} needs an upgrade`)
-      }
-
       if (!isCode(error, 'ABORTED') || clock.now() >= deadline) throw error
 
       await sleep(clock, backoffMs(failures, RETRY, rng), signal)

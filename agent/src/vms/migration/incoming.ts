@@ -56,8 +56,6 @@ export interface IncomingMigrations {
   isIncoming(uid: string): boolean
   /** Whether the source is connected to libvirt for the VM. `onNews` is called when that ends. */
   isTransferring(uid: string): boolean
-  /** Set if the source's agent is too old to migrate directly, or to report that. */
-  relayReason(uid: string): string | undefined
   stop(): Promise<void>
 }
 
@@ -69,7 +67,6 @@ interface IncomingVm extends ExpectedVm {
   /** When such a connection last closed, in epoch milliseconds. */
   disconnectedAt: number
   reservation?: MigrationReservation
-  relayReason?: string | undefined
 }
 
 /** Time allowed for the source node to make contact again, as after an agent restart. */
@@ -238,27 +235,21 @@ export function createIncomingMigrations(options: IncomingMigrationOptions): Inc
 
   /**
    * Opens a connection to the local libvirt on behalf of the VM's source node. Returns it with a
-   * filter that lets only migration calls through. `endpoint` is the last part of the request path.
+   * filter that lets only migration calls through.
    */
-  async function connectToLibvirt(guest: IncomingVm, endpoint: string): Promise<PeerUpstream> {
+  async function connectToLibvirt(guest: IncomingVm): Promise<PeerUpstream> {
     await checkExpected(guest)
 
     const socket = sockets.connect(await sockets.findLibvirtSocket(options.libvirtUri))
 
     // A reservation for a direct QEMU-to-QEMU transfer holds a port and the node's certificate
     // directory. `claim` frees only the port, for QEMU to listen on, and `release` frees both.
-    const { order, reservation } = guest
+    const { reservation } = guest
 
     // Once libvirt has answered the Prepare call, QEMU has loaded its certificates, so the next
     // migration may use the certificate directory.
     const release = (): void => void reservation?.release()
     socket.on('data', watchPrepare(release)).once('close', release)
-
-    // Agents before 0.4.0 request "libvirt" instead of "rpc". They cannot migrate directly or
-    // report that, so this node reports why the memory is relayed through the agents.
-    const isOldSource = endpoint === 'libvirt'
-    guest.relayReason = isOldSource ? `the agent on ${order.peer.node} needs an upgrade` : undefined
-    if (isOldSource) reconcileVm(guest.uid)
 
     guest.connectionCount++
     socket.on('error', warn).once('close', () => {
@@ -316,7 +307,7 @@ export function createIncomingMigrations(options: IncomingMigrationOptions): Inc
           uidOf: (node) =>
             [...guests.values()].find(({ order }) => order.peer.node === node)?.order.peer.uid,
           answer: answerPeer,
-          connect: async (node, path) => connectToLibvirt(...authorizeRequest(node, path)),
+          connect: async (node, path) => connectToLibvirt(authorizeRequest(node, path)[0]),
         })
       })
       .catch((error) => {
@@ -331,7 +322,6 @@ export function createIncomingMigrations(options: IncomingMigrationOptions): Inc
   return {
     isIncoming,
     isTransferring: (uid) => (guests.get(uid)?.connectionCount ?? 0) > 0,
-    relayReason: (uid) => guests.get(uid)?.relayReason,
     expect(vms) {
       const expectedUids = new Set(vms.map(({ uid }) => uid))
 
@@ -339,8 +329,6 @@ export function createIncomingMigrations(options: IncomingMigrationOptions): Inc
       for (const [uid, guest] of guests) {
         guest.isOver = !expectedUids.has(uid)
         if (!guest.isOver) continue
-
-        guest.relayReason = undefined
 
         // An open connection releases its reservation itself, at the latest when it closes.
         if (guest.connectionCount === 0) void guest.reservation?.release()

@@ -269,7 +269,7 @@ export function createOutgoingMigrations(options: OutgoingMigrationOptions): Out
  */
 function checkSizes(
   { disks }: ObservedDomain,
-  { sizesBytes: targetBytesByVolume = {} }: TargetReadiness,
+  { sizesBytes: targetBytesByVolume }: TargetReadiness,
 ): void {
   for (const { device, sizeBytes: sourceBytes = 0 } of disks) {
     const volume = basename(device)

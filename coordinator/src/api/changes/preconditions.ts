@@ -115,7 +115,6 @@ function plainRequest(
   const isPatch = specPatch !== undefined || updateMask !== undefined
   if (!isPatch && !(request.spec && expectedGeneration)) return request
 
-  // An older coordinator would ignore the mask and erase the rest of the spec.
   if (isPatch && request.spec) {
     refuseField('spec', 'replaces the whole spec; with update_mask, send spec_patch instead')
   }

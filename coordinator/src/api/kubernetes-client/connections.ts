@@ -160,7 +160,7 @@ function notConnectedError(): KeelsonError {
   return new KeelsonError('FAILED_PRECONDITION', 'no Kubernetes layer is connected', {
     details: [
       'apps and bundles live in Kubernetes: docs/tutorial/first-kubernetes-volume.md says how to connect one',
-      'if one is running, it is older than the coordinator or has neither --in-cluster nor --kubeconfig',
+      'if one is running, it has neither --in-cluster nor --kubeconfig',
     ],
   })
 }

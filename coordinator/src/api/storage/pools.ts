@@ -58,7 +58,7 @@ export function poolHandlers(
       const pool = findPool(term.pipeline.state, name, asked)
       const { node } = pool.spec
       const { uid } = pool.meta
-      requireRevealable(term.pipeline.state, pool)
+      requireRevealable(pool)
 
       const recoveryKey = dryRun ? '' : await term.dispatcher.usePoolKey(node, { poolUid: uid })
 
@@ -75,7 +75,7 @@ export function poolHandlers(
     async unlockStoragePool(request, context) {
       const { term } = authorizeMutation(current, context)
       const pool = findPool(term.pipeline.state, request.name, request.node)
-      requireUnlockable(term.pipeline.state, pool)
+      requireUnlockable(pool)
 
       const recoveryKey = request.recoveryKey.trim().toLowerCase()
       if (!RECOVERY_KEY.test(recoveryKey)) {

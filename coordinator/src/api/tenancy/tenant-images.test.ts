@@ -30,7 +30,7 @@ async function connectAgents(itemKinds: readonly string[]): Promise<void> {
 
 beforeEach(async () => {
   cluster = await startCluster()
-  await connectAgents(['image', 'image-sandbox'])
+  await connectAgents(['image'])
 
   for (const name of ['shop', 'bank']) {
     await cluster.ask('CreateTenant', { name, spec: { quota: { storageBytes: 64 * MIB } } })
@@ -163,13 +163,4 @@ it('when several images of a tenant are verified at once, those that would excee
     'image.status.message',
     expect.stringContaining('left in the storage quota'),
   )
-})
-
-it("a tenant's image is never sent to an old agent that would run the image conversion as root", async () => {
-  await upload(SHOP)
-  await create(SHOP)
-  await verify(16 * MIB)
-  await connectAgents(['image'])
-  await expect(create(SHOP, 'other')).rejects.toThrow('the agents are too old')
-  await expect(createVolume(SHOP, 'os')).rejects.toThrow('too old to convert')
 })

@@ -51,7 +51,7 @@ export function consoleHandlers(
       if (!console) {
         throw new KeelsonError(
           'FAILED_PRECONDITION',
-          `VM "${name}" has no VNC display: its node is offline, simulated, or runs an agent before 0.3.0`,
+          `VM "${name}" has no VNC display: its node is offline or simulated`,
         )
       }
 
@@ -144,7 +144,7 @@ async function* sshAttempt(
   if (!console) {
     throw new KeelsonError(
       'FAILED_PRECONDITION',
-      `the node of VM "${name}" cannot relay SSH: it is simulated, or needs an upgrade`,
+      `the node of VM "${name}" cannot relay SSH: it is simulated`,
     )
   }
 

@@ -1,12 +1,7 @@
 /** Virtual hardware from the request to the node's item: it is delivered or refused. */
 import { inspect } from 'node:util'
 import type { HardwareSection, Hello, NodeHypervisor, VirtualMachine } from '@keelson/shared/model'
-import {
-  type ItemSpec,
-  type ItemStatus,
-  VM_IMPORTED_HARDWARE,
-  VM_TUNING,
-} from '@keelson/shared/node-items'
+import type { ItemSpec, ItemStatus } from '@keelson/shared/node-items'
 import { beforeEach, describe, expect, it } from 'vitest'
 import { desiredVmSpec } from '../../kinds/vms/vm/desired-item.ts'
 import { liveMigrationTarget } from '../../kinds/vms/vm/migratability.ts'
@@ -14,7 +9,7 @@ import { convergedReport, replicatingHello } from '../../testing/index.ts'
 import { type Cluster, startCluster } from '../tenancy/fixture.ts'
 
 const GIB = 2 ** 30
-const OLD_AGENT = ['machine', 'machine-move', 'network']
+const ITEM_KINDS = ['machine', 'machine-move', 'network']
 const HASWELL = ['ssse3', 'sse4_2', 'popcnt', 'avx2', 'bmi1', 'bmi2', 'fma', 'movbe']
 const DEDICATED = { cpuPolicy: 'CPU_POLICY_DEDICATED' }
 const WINDOWS = { guestOs: 'GUEST_OS_WINDOWS' }
@@ -56,12 +51,12 @@ async function sendHello(node: string, change: Partial<Hello>): Promise<void> {
 }
 
 function connect(node: string, ...capabilities: string[]): Promise<void> {
-  return sendHello(node, { itemKinds: [...OLD_AGENT, ...capabilities] })
+  return sendHello(node, { itemKinds: [...ITEM_KINDS, ...capabilities] })
 }
 
 function reportHypervisor(node: string, change: Partial<NodeHypervisor>): Promise<void> {
   const hypervisor = { accelerator: 'kvm', problem: '', cpuModels: [], cpuFeatures: [], ...change }
-  return sendHello(node, { itemKinds: OLD_AGENT, hypervisor })
+  return sendHello(node, { itemKinds: ITEM_KINDS, hypervisor })
 }
 
 /** Two NUMA nodes and two GPUs. Only n0 has a Broadwell CPU. */
@@ -116,7 +111,7 @@ beforeEach(async () => {
   cluster = await startCluster()
 
   for (const node of cluster.state.nodes.sortedIds()) {
-    await connect(node, VM_TUNING, 'pc-q35-10.0')
+    await connect(node, 'pc-q35-10.0')
     await reportInventory(node)
   }
 })
@@ -203,13 +198,9 @@ describe('VM settings that the engine or agent would silently ignore', () => {
     )
   })
 
-  it('a VM with Windows settings is neither placed on nor moved to a node with a 0.2.0 agent', async () => {
-    for (const node of ['n0', 'n1', 'n3']) await connect(node)
-    await expect(create('win', WINDOWS)).rejects.toThrow('does not support Windows settings')
-    await create('win', WINDOWS, {})
-    expect([vm('win').status.node, item('win').isWindows]).toEqual(['n2', true])
-    await reportRunning('win', {})
-    await expect(cluster.ask('MoveVirtualMachine', { name: 'win' })).rejects.toThrow('node upgrade')
+  it('the node is told that a VM has Windows settings', async () => {
+    await create('win', WINDOWS)
+    expect(item('win').isWindows).toBe(true)
   })
 })
 
@@ -217,7 +208,7 @@ it('an existing VM keeps its QEMU machine type and PCI layout, and a new VM gets
   const layout = { machineType: 'pc-q35-10.0', pciBuses: { 'rng/0': 9 }, diskTargets: {} }
   await create('web')
   await reportRunning('web', { layout })
-  await connect('n1', VM_TUNING, 'pc-q35-7.2')
+  await connect('n1', 'pc-q35-7.2')
   await update('web', { vcpus: 3 }, {})
   await create('new')
   expect([item('web').layout, item('new').layout?.machineType]).toEqual([layout, 'pc-q35-7.2'])
@@ -348,7 +339,7 @@ describe('a node with /dev/kvm', () => {
     },
   )
 
-  it('is refused for a VM if it runs an older agent that has not found libvirt', async () => {
+  it('is refused for a VM if its agent has not found libvirt', async () => {
     await sendHello('n0', { itemKinds: ['machine-move'] })
     await expectRefusal('install libvirt-daemon-system')
   })
@@ -461,8 +452,6 @@ it('a VM keeps its SMBIOS UUID and disk sector size across updates, unless an up
   const delivered = () => [item('web').smbiosUuid, item('web').disks[0]!.sectorSizeBytes]
 
   const imported = spec(uuid.toUpperCase(), { sectorSizeBytes: 4096 })
-  await expect(create('web', {}, imported)).rejects.toThrow('keelson node upgrade')
-  await connect('n0', VM_TUNING, VM_IMPORTED_HARDWARE)
   await create('web', {}, imported)
 
   await update('web', { vcpus: 3 }, spec())

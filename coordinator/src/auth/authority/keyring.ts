@@ -66,7 +66,7 @@ export async function openKeyring(first: CaRecord, options: AuthorityOptions): P
   }
 }
 
-/** The trusted CA certificates. The old one is first, because older agents read only that. */
+/** The trusted CA certificates, with the one that coordinators serve under first. */
 export function trustedCaBundle({ certificatePem, next }: CaRecord): string {
   return certificatePem + (next?.certificatePem ?? '')
 }

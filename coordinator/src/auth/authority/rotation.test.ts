@@ -1,11 +1,10 @@
-import { CA_ROTATION_CAPABILITY } from '@keelson/shared/model'
 import { createAuthority } from '@keelson/shared/pki'
 import { systemClock, systemRng } from '@keelson/shared/runtime'
 import { expect, it } from 'vitest'
 import { canReissue, describeRotationWait, pendingNodes } from '../../kinds/index.ts'
 import { deriveDesiredState } from '../../nodes/dispatch/index.ts'
 import { RECORD_SCHEMAS } from '../../state/index.ts'
-import { createPopulatedWorld, helloOf } from '../../testing/index.ts'
+import { createPopulatedWorld } from '../../testing/index.ts'
 import { deriveReplicationKey } from './derived-secrets.ts'
 
 const newKeys = () => createAuthority({ clock: systemClock, rng: systemRng, name: 'test' })
@@ -55,13 +54,7 @@ it('during a CA rotation, the new CA issues no certificate while an online node 
 
   const trust = { issuer: 'old', trusted: ['old', 'new'] }
   for (const node of state.nodes.sortedIds().slice(1)) run('RecordNodeTrust', node, { node, trust })
-  expect(pendingNodes(state)).toMatchObject([
-    { name: 'n0', reason: 'its agent is too old; upgrade it' },
-  ])
-  expect(describeRotationWait(state)).toBe('waiting for node n0 (its agent is too old; upgrade it)')
-
-  const hello = helloOf('n0', { capabilities: [CA_ROTATION_CAPABILITY] })
-  run('RecordHello', 'n0', { hello, address: '' })
+  expect(describeRotationWait(state)).toMatch(/node n0 \(has not renewed its certificate yet\)/)
   expect(pendingNodes(state)).toMatchObject([{ name: 'n0', progressing: true }])
   expect(canReissue(state)).toBe(false)
   run('SetNodePhase', 'test', { node: 'n0', phase: 'Offline', reason: '' })

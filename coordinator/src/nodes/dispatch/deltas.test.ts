@@ -4,14 +4,14 @@ import { deriveDesiredState } from './desired-state.ts'
 import { createDesiredStateCache, type SentDesiredState } from './desired-state-cache.ts'
 import { type FakeAgent, startTestDispatcher } from './fixture.ts'
 
-describe('an agent that supports deltas', () => {
+describe('an agent', () => {
   const types = ({ messages }: FakeAgent) => messages.map(({ type }) => type)
 
   it('gets the full desired state first, and then only deltas', async () => {
     using cluster = await startTestDispatcher()
     const { connect, clock, create, pipeline } = cluster
     const agent = connect('n0')
-    await agent.hello({ takesDeltas: true })
+    await agent.hello()
 
     for (const name of ['v2', 'v1', 'v3']) {
       await agent.stored(agent.document()!.generation)
@@ -51,10 +51,10 @@ describe('an agent that supports deltas', () => {
   it('gets the full desired state again in a new session, and after a long idle time', async () => {
     using cluster = await startTestDispatcher()
     const { connect, clock, create } = cluster
-    await connect('n0').hello({ takesDeltas: true })
+    await connect('n0').hello()
 
     const agent = connect('n0')
-    await agent.hello({ takesDeltas: true })
+    await agent.hello()
 
     const { generation } = agent.document()!
     await clock.advance(60_000)

@@ -96,8 +96,7 @@ export function createDesiredStateSender(
     if (!next) return
 
     const { message, sent } = next
-    if (session.takesDeltas) session.sent = sent
-
+    session.sent = sent
     session.sentGeneration = sent.rest.generation
     session.sentAt = clock.now()
 

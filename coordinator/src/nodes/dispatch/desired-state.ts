@@ -129,7 +129,6 @@ function desiredPools(state: StateView, node: string): DesiredPool[] {
     }
     if (!encryption) return pool
 
-    // An older agent sees neither a path nor disks, so it cannot create a plain pool instead.
     return { ...pool, path: '', encrypted: { path, disks: disks ?? [], encryption } }
   })
 }

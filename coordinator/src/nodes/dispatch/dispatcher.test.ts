@@ -388,7 +388,7 @@ describe('the list of what uses a volume on a node, such as mounts,', () => {
     expect(await late).toEqual(['mounted at /srv/db'])
   })
 
-  it('is unknown if the node is disconnected or its agent is too old', async () => {
+  it('is unknown if the node is disconnected or its agent cannot tell', async () => {
     const { connect, dispatcher } = await begin()
     const agent = connect('n0')
     await agent.hello()

@@ -25,9 +25,7 @@ export function createGuestPasswordRequests(clock: Clock): GuestPasswordRequests
       if (!session || session.over) refusePrecondition("the VM's node is not connected")
 
       if (!session.setsGuestPasswords) {
-        refusePrecondition(
-          "the VM's node cannot reset passwords: it is simulated, or needs an upgrade",
-        )
+        refusePrecondition("the VM's node cannot reset passwords: it is simulated")
       }
 
       const requests =

@@ -7,7 +7,7 @@ import { type Session, sendToAgent } from './session.ts'
 export const HOLDERS_TIMEOUT_MS = 20_000
 
 /**
- * Undefined if the agent is disconnected or too old. Throws UNAVAILABLE if a connected agent does
+ * Undefined if the agent is disconnected or simulated. Throws UNAVAILABLE if a connected agent does
  * not answer, because its silence does not mean that the volumes are unused.
  */
 export async function askForHolders(

@@ -50,7 +50,6 @@ export interface Session {
   readings: HardwareReadings | undefined
   /** How far the node's clock was ahead at its last periodic heartbeat. */
   clockAheadMs?: number
-  readonly takesDeltas: boolean
   readonly tellsHolders: boolean
   readonly opensConsoles: boolean
   readonly opensDisplays: boolean
@@ -88,7 +87,6 @@ export function newSession(
     readings: undefined,
     cutOffAt: undefined,
     faults: { sending: [], reports: new Map() },
-    takesDeltas: hello.takesDeltas === true,
     tellsHolders: hello.tellsHolders === true,
     opensConsoles: hello.opensConsoles === true,
     opensDisplays: hello.opensDisplays === true,

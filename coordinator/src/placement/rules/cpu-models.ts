@@ -1,6 +1,6 @@
 /**
  * Determines which nodes can run a guest CPU model. libvirt decides where the agent reports its
- * list. For KubeVirt and older agents, the node's labels and kernel flags give an estimate.
+ * list. Otherwise, as for KubeVirt, the node's labels and kernel flags give an estimate.
  */
 import type { FleetView } from '../view/index.ts'
 

@@ -50,7 +50,7 @@ function whyCapabilitiesInsufficient(
 ): string | null {
   const { capabilities = [] } = view.nodes[node]?.status ?? {}
 
-  // Older agents always report "machine-move", but report "machine" only while libvirt responds.
+  // Agents always report "machine-move", but report "machine" only while libvirt responds.
   const hasLibvirt = capabilities.includes('machine')
   const isLibvirtDown = !hasLibvirt && capabilities.includes('machine-move')
   if (isLibvirt && isLibvirtDown) {

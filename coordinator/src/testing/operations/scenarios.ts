@@ -32,8 +32,8 @@ export interface Scenario {
 }
 
 const CAPABILITIES =
-  'file,drbd,kvm,image,machine,machine-watchdog,machine-move,machine-disk-copy,' +
-  'machine-sparse-copy,backupJob,volumeCopy,volumeExport,volumeImport'
+  'file,drbd,kvm,image,machine,machine-watchdog,machine-move,' +
+  'backupJob,volumeCopy,volumeExport,volumeImport'
 
 const SNAPSHOT = 'snapshot create s --volume v'
 const ATTACH = 'volume attach v --node a'

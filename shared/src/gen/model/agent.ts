@@ -195,7 +195,7 @@ export interface Hello {
   readonly memoryBytes: number
   /** What replication can do here; absent if the agent drives none. */
   readonly replication?: NodeReplication
-  /** Whether the agent takes documents as DesiredDelta. */
+  /** Always true. Only coordinators of 0.5.0 read it. */
   readonly takesDeltas?: boolean
   /** Whether the agent answers a HoldersQuestion. */
   readonly tellsHolders?: boolean

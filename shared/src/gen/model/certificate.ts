@@ -17,7 +17,7 @@ export interface CaPendingNode {
   readonly name: string
   /** Why it has not followed. */
   readonly reason: string
-  /** Whether the node is online and its agent supports rotation, so that it needs no help. */
+  /** Whether the node is online, so that it needs no help. */
   readonly progressing: boolean
   /** Whether the node is online. */
   readonly online: boolean

@@ -136,7 +136,7 @@ export interface NodeStatus {
   readonly confirmedOff?: OffConfirmation
   /** Resources requested by Kubernetes pods, which are unavailable to VMs; absent if not reported. */
   readonly podUse?: PodUse
-  /** IP address for snapshot transfers and offline moves; absent if the agent is too old for them. */
+  /** IP address for snapshot transfers and offline moves; absent until the agent has reported one. */
   readonly transferAddress?: string
   /** Power and BMC state; absent if no fencer is configured for the node. */
   readonly power?: NodePower

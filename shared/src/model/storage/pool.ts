@@ -47,7 +47,7 @@ export function isFile(kind: StoragePoolKind): boolean {
   return kind === 'FILE' || kind === 'FILE_THIN'
 }
 
-/** Capability of agents that know encrypted pools. */
+/** Capability of nodes that can encrypt pools, which simulated ones cannot. */
 export const LUKS_CAPABILITY = 'luks'
 /** Reason of the Ready condition while an encrypted pool is locked. */
 export const POOL_LOCKED = 'PoolLocked'

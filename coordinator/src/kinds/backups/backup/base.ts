@@ -173,7 +173,7 @@ export function chooseReplica(state: StateView, volume: Volume, backup: BackupRe
     refuseVolume(
       volume,
       `cannot be backed up: restic is not installed on ${usable.map(({ node }) => node).join(', ')}`,
-      'install restic there, or upgrade the agent',
+      'install restic there',
     )
   }
 

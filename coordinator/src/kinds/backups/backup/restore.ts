@@ -170,7 +170,7 @@ export function markRestoring(
     refuseVolume(
       volume,
       `cannot be restored: restic is not installed on ${nodes.join(', ')}`,
-      'install restic there, or upgrade the agent',
+      'install restic there',
     )
 
   const message = `from backup "${backup.meta.name}"`

@@ -3,12 +3,7 @@
  * accept each other. Coordinators serve under the old CA until it is retired.
  */
 import { KeelsonError } from '@keelson/shared/errors'
-import {
-  CA_ROTATION_CAPABILITY,
-  type CaPendingNode,
-  type Node,
-  sameData,
-} from '@keelson/shared/model'
+import { type CaPendingNode, type Node, sameData } from '@keelson/shared/model'
 import { type CaRecord, createDraft, MAXIMUM_WRITES, type StateView } from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
 import { requireFound } from '../../common/lookup.ts'
@@ -153,11 +148,9 @@ export function pendingNodes(state: StateView): readonly CaPendingNode[] {
   const isRotating = state.authority.get('ca')?.next !== undefined
   return laggingNodes(state).map(({ meta: { name }, status }) => {
     const online = status.phase === 'Online'
-    const stuck = (reason: string) => ({ name, reason, online, progressing: false })
-    if (!online) return stuck(isRotating ? 'offline' : 'missed the CA rotation; enroll it again')
-
-    if (!status.capabilities.includes(CA_ROTATION_CAPABILITY)) {
-      return stuck('its agent is too old; upgrade it')
+    if (!online) {
+      const reason = isRotating ? 'offline' : 'missed the CA rotation; enroll it again'
+      return { name, reason, online, progressing: false }
     }
 
     return { name, reason: 'has not renewed its certificate yet', online, progressing: true }

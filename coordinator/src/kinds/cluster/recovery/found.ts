@@ -1,4 +1,4 @@
-/** Reads a node's first report after a restore. Agents of 0.2.0 report only uids and states. */
+/** Reads a node's first report after a restore. */
 
 import type { DesiredItem, DesiredReplica, ObjectMeta, ObservedState } from '@keelson/shared/model'
 import { specField, type VmState, validFields } from '@keelson/shared/node-items'

@@ -5,7 +5,7 @@ import type { BgpSpec } from '@keelson/shared/node-items'
 import { createGrouping, type StateView, tunnelAddressOf } from '../../../state/index.ts'
 import { derivedUid } from '../../common/compose.ts'
 import type { TrackedOnNodes } from '../../common/on-nodes.ts'
-import { canSpeak, speakersOf } from '../network/bgp-speakers.ts'
+import { speakersOf } from '../network/bgp-speakers.ts'
 import type { RouterRecord } from '../network/records.ts'
 import { speakerLink } from '../network/speaker-addresses.ts'
 import { upstreamRoutes } from '../network/upstream-routes.ts'
@@ -19,7 +19,7 @@ export const onNodes: TrackedOnNodes<'bgp'> = {
   dependsOn: ['floatingIp', 'loadBalancer', 'networkSecret', 'router', 'virtualMachine'],
   nodesOf(state, name) {
     const network = state.table('network').get(name)
-    return network ? speakersOf(state, network).filter((node) => canSpeak(state, node)) : []
+    return network ? speakersOf(state, network) : []
   },
   desired(state, name, node) {
     const network = state.table('network').get(name)

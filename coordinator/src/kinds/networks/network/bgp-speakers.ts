@@ -22,8 +22,3 @@ export function speakersOf(state: StateView, { meta, spec }: NetworkRecord): rea
     return bgp.nodeSelector === '' ? hasLink(state, name, bridgeTo(spec, labels)) : matches(labels)
   })
 }
-
-/** Whether a node's agent knows the item. It reports by itself if BIRD is missing. */
-export function canSpeak(state: StateView, node: string): boolean {
-  return state.nodes.get(node)?.status.capabilities.includes('bgp') ?? false
-}

@@ -3,7 +3,7 @@ import type { BgpSpeaker } from '@keelson/shared/model'
 import type { StateView } from '../../../state/index.ts'
 import { assignmentRecordId } from '../../common/assignment.ts'
 import { isOnline } from '../../common/lookup.ts'
-import { canSpeak, speakersOf } from './bgp-speakers.ts'
+import { speakersOf } from './bgp-speakers.ts'
 import type { NetworkRecord } from './records.ts'
 import { speakerAddressing } from './speaker-addresses.ts'
 
@@ -18,7 +18,6 @@ export function speakerStatuses(state: StateView, network: NetworkRecord): reado
       message,
     })
     if (!isOnline(state, node)) return silent('the node is offline')
-    if (!canSpeak(state, node)) return silent('its agent is too old; run keelson node upgrade')
 
     const id = assignmentRecordId(node, { kind: 'bgp', name: network.meta.name })
     const report = state.table('hostItem').get(id)

@@ -2,7 +2,6 @@
 
 import { KeelsonError } from '@keelson/shared/errors'
 import { canonicalJson } from '@keelson/shared/hardware'
-import { VM_TUNING } from '@keelson/shared/node-items'
 import { createDraft, engineOf, type StateView } from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
 import { checkVersion, requireFound } from '../../common/lookup.ts'
@@ -53,21 +52,10 @@ export function decideUpdateClass(state: StateView, command: CommandOf<'UpdateCl
 function requireDiskLimitSupport(state: StateView, storageClass: string, volume: string): void {
   for (const name of state.nodeIndex.vmsOf(volume)) {
     const vm = state.virtualMachines.get(name)!
-    const { node } = vm.status
-    const refusal = `class "${storageClass}" cannot have disk limits: VM "${name}" uses it`
     if (engineOf(state, vm) === 'KubeVirt') {
       refusePrecondition(
-        `${refusal}, and KubeVirt cannot limit disk I/O`,
+        `class "${storageClass}" cannot have disk limits: VM "${name}" uses it, and KubeVirt cannot limit disk I/O`,
         'use a separate class for libvirt VMs',
-      )
-    }
-
-    // The "machine" capability means that the agent runs VMs. Disk limits also need VM_TUNING.
-    const { capabilities = [] } = state.nodes.get(node)?.status ?? {}
-    if (capabilities.includes('machine') && !capabilities.includes(VM_TUNING)) {
-      refusePrecondition(
-        `${refusal}, and the agent of ${node} is too old`,
-        `keelson node upgrade ${node}`,
       )
     }
   }

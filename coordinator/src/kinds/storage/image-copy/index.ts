@@ -26,9 +26,6 @@ import { type PoolLocation, requirePoolCapacity } from '../replica/allocation.ts
 
 export { isImageCopy }
 
-/** The capability of agents that convert images unprivileged, and know all formats. */
-export const IMAGE_SANDBOX_CAPABILITY = 'image-sandbox'
-
 /** Raises INVALID_ARGUMENT for the name of an image cache volume, which nodes would overwrite. */
 export function refuseImageCacheName(name: string): void {
   if (isImageCopy(localName(name))) {
@@ -81,7 +78,7 @@ export function prepareVolumeFromImage(
     )
   }
 
-  requireImageUsable(state, image, meta.tenant ?? '', firstPool.node)
+  requireImageUsable(image, meta.tenant ?? '')
 
   // Besides the volume, the pool needs space for a temporary snapshot of the cache volume, and for
   // the cache volume itself if that does not exist yet.
@@ -124,16 +121,8 @@ export function refuseReplacedImage(
   requireUnusedName(noun, existing, stamp, remedy)
 }
 
-/**
- * Raises FAILED_PRECONDITION if the image belongs to an unrelated tenant, or if the agent on `node`
- * is too old to convert it.
- */
-function requireImageUsable(
-  state: StateView,
-  { meta, status }: Image,
-  tenant: string,
-  node: string,
-): void {
+/** Raises FAILED_PRECONDITION if the image belongs to an unrelated tenant. */
+function requireImageUsable({ meta }: Image, tenant: string): void {
   const owner = meta.tenant ?? ''
 
   // An empty name stands for the administrator, who counts as an ancestor of every tenant.
@@ -142,20 +131,6 @@ function requireImageUsable(
     refusePrecondition(
       `image "${meta.name}" belongs to tenant "${owner}", so tenant "${tenant}" cannot use it`,
       'use one of its own images, or a shared one',
-    )
-  }
-
-  // Agents without the conversion sandbox handle only the administrator's images (no owner), and
-  // only uncompressed ones in the basic formats.
-  const worksWithoutSandbox =
-    owner === '' && !status.compression && !['vhdx', 'vmdk'].includes(status.format)
-  if (
-    !worksWithoutSandbox &&
-    !state.nodes.get(node)?.status.capabilities.includes(IMAGE_SANDBOX_CAPABILITY)
-  ) {
-    refusePrecondition(
-      `the agent of node ${node} is too old to convert image "${meta.name}"`,
-      'upgrade the agent',
     )
   }
 }

@@ -13,7 +13,6 @@ import {
   requireUnusedName,
 } from '../../common/lookup.ts'
 import { refuseInvalid, refusePrecondition } from '../../common/refuse.ts'
-import { IMAGE_SANDBOX_CAPABILITY } from '../image-copy/index.ts'
 import { refuseWithSnapshots } from '../replica/busy.ts'
 import { markDeleting } from '../volume/volume.ts'
 import { endExport, startExport } from '../volume-export/export.ts'
@@ -44,9 +43,7 @@ export function decideCreateImage(state: StateView, request: CommandOf<'CreateIm
 
   if (previous && isOnline(state, previous.status.node)) return draft.decision({ name })
 
-  // Only the sandbox can safely convert a tenant's untrusted file, or enforce a size limit.
-  const needsSandbox = tenant !== '' || spec.maxSizeBytes !== undefined
-  const node = chooseVerifyingNode(state, needsSandbox)
+  const node = chooseVerifyingNode(state)
 
   // The leader downloads a catalog image first, and then repeats this command with the checksum.
   if (spec.catalog !== undefined && command.downloadedSha256 === undefined) {
@@ -182,11 +179,8 @@ function createFromVolume(draft: Draft, command: CommandOf<'CreateImage'>, sourc
   draft.event('Normal', 'ImageCreated', `image/${name}`, `copying volume/${source}`)
 }
 
-/**
- * Chooses the node to verify an image: the eligible node with the fewest assigned images. Agents
- * that convert images in a sandbox are preferred, and are required if `needsSandbox` is set.
- */
-function chooseVerifyingNode(state: StateView, needsSandbox: boolean): string {
+/** Chooses the node to verify an image: the eligible node with the fewest assigned images. */
+function chooseVerifyingNode(state: StateView): string {
   const assignedNodes = [...state.table('image').values()].map(({ status }) => status.node)
   const eligible = state.nodes.sortedIds().filter((id) => {
     const { spec, status } = state.nodes.get(id)!
@@ -199,17 +193,7 @@ function chooseVerifyingNode(state: StateView, needsSandbox: boolean): string {
   })
 
   const load = (node: string) => assignedNodes.filter((assigned) => assigned === node).length
-  const sandboxed = eligible.filter((id) =>
-    state.nodes.get(id)!.status.capabilities.includes(IMAGE_SANDBOX_CAPABILITY),
-  )
-  if (needsSandbox && eligible.length > 0 && sandboxed.length === 0) {
-    refusePrecondition(
-      'cannot import the image: the agents are too old to limit its conversion',
-      'upgrade the agents',
-    )
-  }
-
-  const [node] = (sandboxed.length > 0 ? sandboxed : eligible).toSorted((a, b) => load(a) - load(b))
+  const [node] = eligible.toSorted((a, b) => load(a) - load(b))
   if (node !== undefined) return node
 
   refusePrecondition(

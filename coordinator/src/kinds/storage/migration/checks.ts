@@ -1,7 +1,6 @@
 /** Checks whether a volume can be copied to other replicas, and finds the node that does it. */
 
 import { alignUp, formatSize, type Replica, type Volume } from '@keelson/shared/model'
-import { DISK_COPY_CAPABILITY } from '@keelson/shared/node-items'
 import { poolId, type StateView } from '../../../state/index.ts'
 import { isOnline } from '../../common/index.ts'
 import { refuseVolume, refuseVolumeInUse } from '../../common/refuse.ts'
@@ -56,11 +55,6 @@ export function findCopier(state: StateView, volume: Volume): Copier {
       `is attached on ${otherWriter.node}, and only the disk of a libvirt VM can be migrated while in use`,
       `stop its user, then run: keelson volume detach ${volume.meta.name} --node ${otherWriter.node}`,
     )
-  }
-
-  const capability = isLive ? DISK_COPY_CAPABILITY : 'volumeCopy'
-  if (!state.nodes.get(node)?.status.capabilities.includes(capability)) {
-    refuseVolume(volume, `cannot be migrated by the agent on ${node}`, 'upgrade that agent')
   }
 
   return isLive ? { node, vm } : { node }

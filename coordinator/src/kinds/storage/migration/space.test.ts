@@ -1,6 +1,5 @@
 /** Copies of existing data need physical space, whatever a thin pool may overcommit. */
 import type { StoragePool } from '@keelson/shared/model'
-import { SPARSE_COPY_CAPABILITY } from '@keelson/shared/node-items'
 import { describe, expect, it } from 'vitest'
 import {
   changePool,
@@ -16,7 +15,7 @@ const GIB = 2 ** 30
 const X_TO_Q = { volume: 'x', pool: 'q' }
 const Y_TO_Q = { volume: 'y', pool: 'q' }
 const VMS = ['vm create x --volumes x', 'vm create y --volumes y']
-const NOT_THIN = /is not thin, and needs its full 30 GiB physically free: the agent on a is too old/
+const NOT_THIN = /is not thin, and needs its full 30 GiB physically free: a new replica is on/
 
 /**
  * The volumes x and y in a/p have 10 GiB of data in 30 GiB each. Of the other pools, only `target`
@@ -50,13 +49,6 @@ async function prepare(target: string, freeGib: number, vms = VMS): Promise<Mode
 
 function setPool(cluster: ModelCluster, id: string, status: Partial<StoragePool['status']>): void {
   changePool(cluster, id, status, /* overcommitPercent */ 1_000)
-}
-
-function downgradeAgent({ state }: ModelCluster): void {
-  const node = state.nodes.get('a')!
-  const capabilities = node.status.capabilities.filter((one) => one !== SPARSE_COPY_CAPABILITY)
-  const value = { ...node, status: { ...node.status, capabilities } }
-  state.apply([{ kind: 'node', id: 'a', value }], state.revision + 1)
 }
 
 function runUntilCopying(cluster: ModelCluster): void {
@@ -131,10 +123,10 @@ it('if the target pool does not zero new blocks, an offline migration is refused
   expect(cluster.state.volumes.get('x')!.status.migration?.isSparse).toBeUndefined()
 })
 
-describe('a live storage migration on an agent that is too old for sparse copies', () => {
+describe('a live storage migration to a pool that does not zero new blocks', () => {
   it("reserves the volume's full size in the target pool, and warns of that in a dry run", async () => {
     const cluster = await prepare('a/q', 60)
-    downgradeAgent(cluster)
+    setPool(cluster, 'a/q', { unzeroed: true })
 
     const { notes } = cluster.run('MigrateVolume', 'x', { ...X_TO_Q, dryRun: true })
     expect(notes?.[1]).toMatch(NOT_THIN)
@@ -148,7 +140,7 @@ describe('a live storage migration on an agent that is too old for sparse copies
 
   it('makes the dry run of a VM migration or drain warn that the copy will not be thin-provisioned', async () => {
     const cluster = await prepare('b/p', 60)
-    downgradeAgent(cluster)
+    setPool(cluster, 'b/p', { unzeroed: true })
 
     const move = { name: 'x', toNode: 'b', withLocalDisks: true, dryRun: true }
     expect(cluster.run('MoveVirtualMachine', 'x', move).notes?.[0]).toMatch(NOT_THIN)

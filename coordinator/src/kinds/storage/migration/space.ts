@@ -1,7 +1,6 @@
 /** Decides whether a storage migration stays thin, and keeps it from filling its target pools. */
 import { KeelsonError } from '@keelson/shared/errors'
 import { formatSize, isDiskful, type Replica, type Volume } from '@keelson/shared/model'
-import { SPARSE_COPY_CAPABILITY } from '@keelson/shared/node-items'
 import {
   type EffectivePolicy,
   spareCopyBytes,
@@ -47,7 +46,11 @@ export function planCopySpace(
   const needsSparseCopy =
     copier.vm !== undefined && !isThinWithQemu(state, volume, migrated, copier.vm)
 
-  const whyNotThin = needsSparseCopy ? whyNotSparse(state, migrated, copier.node) : undefined
+  const whyNotThin =
+    needsSparseCopy && !readsAsZeros(state, migrated)
+      ? 'a new replica is on thick LVM, or in a thin pool that does not zero new blocks'
+      : undefined
+
   const neededBytes = whyNotThin ? spec.sizeBytes : dataBytesOf(volume)
   const warning =
     whyNotThin &&
@@ -116,19 +119,6 @@ function isThinWithQemu(state: StateView, volume: Volume, migrated: Volume, vm: 
     !isReplicated(migrated) &&
     pools.every(({ pool }) => pool.spec.kind === 'FILE_THIN')
   )
-}
-
-/** Why a live copy on `node` cannot skip blocks of zeros; undefined if it can. */
-function whyNotSparse(state: StateView, migrated: Volume, node: string): string | undefined {
-  if (!state.nodes.get(node)?.status.capabilities.includes(SPARSE_COPY_CAPABILITY)) {
-    return `the agent on ${node} is too old; upgrade it, or stop the VM first`
-  }
-
-  if (!readsAsZeros(state, migrated)) {
-    return 'a new replica is on thick LVM, or in a thin pool that does not zero new blocks'
-  }
-
-  return undefined
 }
 
 /**

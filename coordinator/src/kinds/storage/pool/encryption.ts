@@ -4,7 +4,6 @@
  */
 import {
   isLocked,
-  LUKS_CAPABILITY,
   MAX_ITEMS,
   type PoolEncryption,
   type StoragePool,
@@ -56,30 +55,15 @@ function admitTangServer({ thumbprint, url }: TangServer): TangServer {
   return { url: url.replace(/\/+$/, ''), thumbprint }
 }
 
-/** Whether the node's agent supports encrypted pools. */
-export function supportsEncryption(state: StateView, node: string): boolean {
-  return state.nodes.get(node)?.status.capabilities.includes(LUKS_CAPABILITY) ?? false
-}
-
-/** Raises FAILED_PRECONDITION unless the node's agent supports encrypted pools. */
-export function requireEncryptionSupport(state: StateView, node: string): void {
-  if (supportsEncryption(state, node)) return
-
-  refusePrecondition(
-    `the agent of ${node} does not support encrypted pools`,
-    `keelson node upgrade ${node}`,
-  )
-}
-
 /** Raises FAILED_PRECONDITION unless the pool's node can be asked to unlock it. */
-export function requireUnlockable(state: StateView, pool: StoragePool): void {
-  const id = requireEncrypted(state, pool)
+export function requireUnlockable(pool: StoragePool): void {
+  const id = requireEncrypted(pool)
   if (!isLocked(pool)) refusePrecondition(`pool "${id}" is not locked`)
 }
 
 /** Raises FAILED_PRECONDITION unless the pool's recovery key can be shown now. */
-export function requireRevealable(state: StateView, pool: StoragePool): void {
-  const id = requireEncrypted(state, pool)
+export function requireRevealable(pool: StoragePool): void {
+  const id = requireEncrypted(pool)
   const { phase, recoveryKeyShownAt } = pool.status
   if (recoveryKeyShownAt !== undefined) {
     refusePrecondition(
@@ -91,15 +75,11 @@ export function requireRevealable(state: StateView, pool: StoragePool): void {
   if (phase !== 'Ready') refusePrecondition(`pool "${id}" is ${phase}; ask again when it is Ready`)
 }
 
-/**
- * Returns the pool's ID. Raises FAILED_PRECONDITION unless the pool is encrypted, and its agent
- * supports encryption.
- */
-function requireEncrypted(state: StateView, { meta, spec }: StoragePool): string {
+/** Returns the pool's ID. Raises FAILED_PRECONDITION unless the pool is encrypted. */
+function requireEncrypted({ meta, spec }: StoragePool): string {
   const id = poolId(spec.node, meta.name)
   if (!spec.encryption) refusePrecondition(`pool "${id}" is not encrypted`)
 
-  requireEncryptionSupport(state, spec.node)
   return id
 }
 
@@ -115,7 +95,7 @@ export function decideRevealPoolKey(
   const id = poolId(node, name)
   if (pool.meta.uid !== uid) refusePrecondition(`pool "${id}" was recreated; ask again`)
 
-  requireRevealable(state, pool)
+  requireRevealable(pool)
 
   const draft = createDraft(state, stamp)
   draft.put('pool', id, { ...pool, status: { ...pool.status, recoveryKeyShownAt: stamp.now } })

@@ -3,6 +3,7 @@
 import { KeelsonError } from '@keelson/shared/errors'
 import {
   isFile,
+  LUKS_CAPABILITY,
   type StoragePool,
   type StoragePoolKind,
   type StoragePoolSpec,
@@ -19,7 +20,6 @@ import {
 } from '../../common/lookup.ts'
 import { refusePrecondition } from '../../common/refuse.ts'
 import { planDisks } from '../disk/plan.ts'
-import { requireEncryptionSupport } from './encryption.ts'
 import { requirePoolLost } from './lost.ts'
 import { finishPoolReplacement, recordReplacedPool } from './replacement.ts'
 
@@ -51,7 +51,15 @@ export function decideCreatePool(state: StateView, command: CommandOf<'CreatePoo
   }
 
   refuseOverlappingPath(state, spec)
-  if (spec.encryption) requireEncryptionSupport(state, spec.node)
+
+  if (
+    spec.encryption &&
+    !state.nodes.get(spec.node)?.status.capabilities.includes(LUKS_CAPABILITY)
+  ) {
+    refusePrecondition(
+      `node ${spec.node} cannot encrypt pools: it is simulated, or has never connected`,
+    )
+  }
 
   // A dry run shows the unusable disks in its `diskPlans` instead of failing.
   if (!command.dryRun) requireUsableDisks(id, diskPlans)

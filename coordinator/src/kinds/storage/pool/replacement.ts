@@ -1,6 +1,6 @@
 /**
  * Keeps a disk replacement from dropping a pool's encryption. The pool is deleted and created
- * again, possibly by a hardware profile or an older client that knows nothing of encryption.
+ * again, possibly by a hardware profile that knows nothing of encryption.
  */
 import { poolDiskHealth, type StoragePool } from '@keelson/shared/model'
 import type { Draft } from '../../../state/index.ts'

@@ -10,15 +10,7 @@ import {
   wasPoolProvisioned,
 } from '@keelson/shared/model'
 import type { Draft } from '../../../state/index.ts'
-import { supportsEncryption } from './encryption.ts'
 import { withSpaceCondition } from './space.ts'
-
-/** A downgraded agent reports an encrypted pool as failed, although its data is intact. */
-const AGENT_TOO_OLD = {
-  phase: 'Pending',
-  locked: true,
-  message: 'the agent does not support encrypted pools; upgrade it',
-} as const
 
 /** Records a node's report on a pool. A Deleting pool is removed once it is reported Absent. */
 export function recordPool(draft: Draft, node: string, item: ObservedPool): void {
@@ -36,10 +28,7 @@ export function recordPool(draft: Draft, node: string, item: ObservedPool): void
     return
   }
 
-  // If the agent is too old to encrypt the pool, show that problem instead of what it reports.
-  const isUnsupported = pool.spec.encryption && !supportsEncryption(draft.state, node)
-  const report = isUnsupported ? { ...item, ...AGENT_TOO_OLD } : item
-  const next = withSpaceCondition(draft, withReport(pool, report, draft.stamp.now))
+  const next = withSpaceCondition(draft, withReport(pool, item, draft.stamp.now))
   if (sameData(next.status, pool.status)) return
 
   draft.put('pool', id, next)

@@ -141,9 +141,9 @@ describe('an offline move of an unreplicated volume', () => {
     expect([snapshotsOn('n1').size, snapshotsOn('n2').size]).toEqual([0, 40])
   })
 
-  it("is refused if the target's agent is too old, or its pool has no space for the snapshots", async () => {
-    await run('node old', pool('old'), 'pool n3 p FILE 1536MiB')
-    expect(await attempt('volume move data --from n1 --to old')).toContain('upgrade it')
+  it('is refused if the target has no address for transfers, or its pool has no space for the snapshots', async () => {
+    await run('node n9', pool('n9'), 'pool n3 p FILE 1536MiB')
+    expect(await attempt('volume move data --from n1 --to n9')).toContain('no address')
     expect(await attempt('volume move data --from n1 --to n3')).toContain('RESOURCE_EXHAUSTED')
   })
 

@@ -27,7 +27,7 @@ import { withStatus } from './volume-record.ts'
 export function transferProblem(state: StateView, node: string): string | undefined {
   if (!isOnline(state, node)) return `node ${node} is offline`
   if (state.nodes.get(node)?.status.transferAddress !== undefined) return undefined
-  return `the agent on ${node} does not support transfers; upgrade it`
+  return `node ${node} has no address for transfers`
 }
 
 /** Why a node cannot receive these snapshots; undefined if it can. */

@@ -361,8 +361,7 @@ function areReady(snapshots: readonly Snapshot[]): boolean {
 /**
  * Whether a lost DRBD connection no longer endangers the group's snapshots. DRBD 8.4 may disconnect
  * in order to resume I/O. That is harmless if all snapshots exist (stage Releasing), and each node
- * that has resumed confirms that the replicas were in sync when it suspended I/O. Older agents send
- * no such confirmation.
+ * that has resumed confirms that the replicas were in sync when it suspended I/O.
  */
 function isDisconnectHarmless({ writers, moment }: OpenGroup): boolean {
   const { confirmedNodes = [], heldMs, stage } = moment

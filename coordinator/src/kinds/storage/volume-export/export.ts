@@ -106,10 +106,7 @@ export function startExport(draft: Draft, volume: Volume, image?: string): Volum
       isOnline(state, node) && state.nodes.get(node)!.status.capabilities.includes('volumeExport'),
   )
   if (!sender) {
-    refuseVolume(
-      volume,
-      'cannot be read: its nodes are offline, simulated, or run agents before 0.3.0',
-    )
+    refuseVolume(volume, 'cannot be read: its nodes are offline or simulated')
   }
 
   const snapshot = cloneSnapshotName(volume.meta.uid, uid)

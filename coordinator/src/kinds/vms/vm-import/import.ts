@@ -93,8 +93,7 @@ function reserveVolume(draft: Draft, disk: VirtualMachineDiskStatus): ImportedDi
   const node =
     dataReplicas(volume).find((replica) =>
       draft.state.nodes.get(replica.node)?.status.capabilities.includes('volumeImport'),
-    )?.node ??
-    refuseVolume(volume, 'cannot be imported: its nodes are simulated, or need an agent upgrade')
+    )?.node ?? refuseVolume(volume, 'cannot be imported: its nodes are simulated')
 
   const conditions = setCondition(
     volume.status.conditions,

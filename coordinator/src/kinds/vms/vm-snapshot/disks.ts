@@ -12,12 +12,7 @@ import { requireNoConflict } from '../../../operations/index.ts'
 import { type Draft, poolId, type StateView } from '../../../state/index.ts'
 import type { Labels } from '../../common/command.ts'
 import { derivedUid } from '../../common/compose.ts'
-import {
-  findNode,
-  findVolume,
-  refuseConflictingSpec,
-  refuseStillDeleting,
-} from '../../common/lookup.ts'
+import { findVolume, refuseConflictingSpec, refuseStillDeleting } from '../../common/lookup.ts'
 import { refusePrecondition } from '../../common/refuse.ts'
 import { isAtRest, mayUseDisks } from '../../common/vm-holds.ts'
 import { requireSnapshotCapacity } from '../../storage/replica/allocation.ts'
@@ -34,8 +29,6 @@ import { LIBVIRT } from '../vm/libvirt.ts'
 
 /** The snapshots, or the rollback, of all disks must fit in one transaction. */
 const MAX_DISKS = 16
-/** Reported by agents that can pause a guest for a snapshot. */
-const PAUSE_CAPABILITY = 'machine-pause'
 
 /** Snapshots that are being taken. */
 export interface DiskSnapshots {
@@ -175,14 +168,6 @@ function nodeToPause(state: StateView, vm: VirtualMachine): string | undefined {
       vm,
       `it has unreplicated disks, and ${engine.name} guests cannot be paused for a snapshot`,
       'stop the VM first, or use replicated volumes',
-    )
-  }
-
-  if (!findNode(state, node).status.capabilities.includes(PAUSE_CAPABILITY)) {
-    refuse(
-      vm,
-      `it has unreplicated disks, and the agent on ${node} cannot pause guests`,
-      'stop the VM first, or upgrade the agent',
     )
   }
 

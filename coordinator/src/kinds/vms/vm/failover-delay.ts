@@ -18,7 +18,7 @@ import { LIBVIRT } from './libvirt.ts'
 
 /**
  * The minimum delay without the watchdog service, when only the agent self-fences. It is twice the
- * fixed self-fencing timeout that applies to 0.4.0 agents and to KubeVirt VMs.
+ * fixed self-fencing timeout that applies to KubeVirt VMs.
  */
 const AGENT_ONLY_DELAY_MS = 60_000
 /** DRBD's default `ping-timeout`, in tenths of a second. */

@@ -110,7 +110,7 @@ const GUEST_FLAGS =
 
 /**
  * The kernel CPU flags relevant to guests that `fromNode` has and `toNode` lacks; empty if the
- * flags of either node are unknown. This is an estimate for agents that do not report libvirt's
+ * flags of either node are unknown. This is an estimate for nodes that do not report libvirt's
  * features.
  */
 function missingKernelFlags(state: StateView, fromNode: string, toNode: string): readonly string[] {

@@ -6,7 +6,6 @@
 
 import { KeelsonError } from '@keelson/shared/errors'
 import type { Operation, VirtualMachine, Volume } from '@keelson/shared/model'
-import { DISK_COPY_CAPABILITY } from '@keelson/shared/node-items'
 import { findConflict, recordProgress } from '../../../operations/index.ts'
 import {
   type Draft,
@@ -51,11 +50,7 @@ export function whyDisksCannotFollow(
   const node = state.nodes.get(status.node)
   if (status.engine?.name !== LIBVIRT) return 'only libvirt VMs can take their disks along'
 
-  if (!node?.status.capabilities.includes(DISK_COPY_CAPABILITY)) {
-    return `the agent on ${status.node} is too old to copy disks`
-  }
-
-  if (!replicationProfileOf(node) || needsLocalReplica(node)) {
+  if (!node || !replicationProfileOf(node) || needsLocalReplica(node)) {
     return `taking disks along needs DRBD 9 with diskless clients on ${status.node}`
   }
 

@@ -9,7 +9,6 @@ import { whyCpuIncompatible } from './guest-cpu.ts'
 import { whyQemuTooOld } from './layout.ts'
 import { LIBVIRT } from './libvirt.ts'
 import { needsPlacement } from './phase.ts'
-import { whyAgentTooOld } from './unsupported.ts'
 
 /** The capability of agents that support live migration. */
 const LIVE_MIGRATION_CAPABILITY = 'machine-move'
@@ -113,11 +112,10 @@ export function incompatibleMigrationTargets(
 
 /** Why a new live migration of the VM cannot target the node; undefined if it can. */
 function whyCannotReceive(state: StateView, vm: VirtualMachine, node: string): string | undefined {
-  const { meta, spec } = vm
-  const assignmentId = assignmentRecordId(node, { kind: 'machine', name: meta.name })
+  const assignmentId = assignmentRecordId(node, { kind: 'machine', name: vm.meta.name })
   if (state.table('hostItem').has(assignmentId)) return 'it has not released the VM yet'
 
-  return whyNotMigratableTo(state, vm, node) ?? whyAgentTooOld(state, spec, meta.tenant ?? '', node)
+  return whyNotMigratableTo(state, vm, node)
 }
 
 /**

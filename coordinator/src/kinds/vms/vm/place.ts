@@ -29,7 +29,7 @@ import { ENGINE_CONDITION_TYPES, engineConditions } from './engine-conditions.ts
 import { whyQemuTooOld } from './layout.ts'
 import { needsPlacement, vmPhase } from './phase.ts'
 import { HELD, heldCondition } from './run-state.ts'
-import { unsupportedSettings, whyAgentTooOld } from './unsupported.ts'
+import { unsupportedSettings } from './unsupported.ts'
 import { newVolumesOf } from './volumes.ts'
 
 /** The scheduler's input for a new VM. */
@@ -65,9 +65,8 @@ export function placeNewVm(
   const subject = { name, uid: stamp.uid, labels, kubernetes }
   const options = { explain: dryRun === true }
 
-  // Prefer a node with space for the cloud-init data, whose agent supports the VM's settings.
-  const isSuitable = (node: string): boolean =>
-    seedFitsOnNode(state, node, name, spec) && !whyAgentTooOld(state, spec, tenant, node)
+  // Prefer a node with space for the cloud-init data.
+  const isSuitable = (node: string): boolean => seedFitsOnNode(state, node, name, spec)
 
   if (plan) {
     // `asked` passes the unrestricted demand, so that tiebreakers can go on nodes outside the plan.
@@ -168,11 +167,9 @@ export function placeExistingVm(
 
   const reschedule = limits.isFailover ? rescheduleFailedVm : rescheduleVm
 
-  // Prefer a node with space for the cloud-init data, whose agent and QEMU support the VM.
+  // Prefer a node with space for the cloud-init data, whose QEMU supports the VM.
   const isSuitable = (node: string): boolean =>
-    seedFitsOnNode(state, node, meta.name, spec) &&
-    !whyAgentTooOld(state, spec, demand.tenant, node) &&
-    !whyQemuTooOld(state, vm, node)
+    seedFitsOnNode(state, node, meta.name, spec) && !whyQemuTooOld(state, vm, node)
 
   return preferSuitableNode(demand, isSuitable, (narrowed) =>
     reschedule(state, meta, narrowed, { explain }),

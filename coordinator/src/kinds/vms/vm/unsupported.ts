@@ -6,10 +6,8 @@ import type {
   DiskLimits,
   VirtualMachine,
   VirtualMachineDisk,
-  VirtualMachineSpec,
 } from '@keelson/shared/model'
-import { VM_IMPORTED_HARDWARE, VM_TUNING } from '@keelson/shared/node-items'
-import { effectiveInterfaceLimit, engineOf, type StateView } from '../../../state/index.ts'
+import { engineOf, type StateView } from '../../../state/index.ts'
 import { refusePrecondition } from '../../common/refuse.ts'
 import { isAgentEngine, isRunByAgent, whyNotOnKubeVirt } from './agent-engine.ts'
 import { LIBVIRT } from './libvirt.ts'
@@ -35,16 +33,13 @@ export function refuseUnsupported(
 
 /** One message, with cause and remedy, for each VM setting that its engine or node ignores. */
 export function unsupportedSettings(state: StateView, vm: VirtualMachine): readonly string[] {
-  const { meta, spec, status } = vm
+  const { spec, status } = vm
   const problems = spec.interfaces
     .filter((nic) => nic.limitBitsPerSecond && !state.table('network').has(nic.network))
     .map(
       ({ name }) =>
         `interface ${name} is on a node bridge; a bandwidth limit needs a Keelson network`,
     )
-
-  const outdated = whyAgentTooOld(state, spec, meta.tenant ?? '', status.node)
-  if (outdated) problems.push(`node ${status.node}: ${outdated}`)
 
   // The remaining checks depend on the engine. A VM without a node has no reservation to check yet.
   const engine = engineOf(state, vm)
@@ -145,49 +140,6 @@ function kubeVirtProblems(state: StateView, { meta, spec }: VirtualMachine): rea
   }
 
   return problems
-}
-
-/** Why a node's agent would ignore a part of the spec; undefined if it would not. */
-export function whyAgentTooOld(
-  state: StateView,
-  spec: VirtualMachineSpec,
-  tenant: string,
-  node: string,
-): string | undefined {
-  const { capabilities = [] } = state.nodes.get(node)?.status ?? {}
-  const runsVms = capabilities.includes('machine')
-  const usesImportedHardware =
-    spec.smbiosUuid || spec.disks.some((disk) => disk.sectorSizeBytes === 4096)
-  if (usesImportedHardware && runsVms && !capabilities.includes(VM_IMPORTED_HARDWARE)) {
-    return 'its agent cannot set an SMBIOS UUID or sector size; run keelson node upgrade'
-  }
-
-  // This one capability covers bandwidth limits, disk limits, Windows settings and e1000e.
-  if (capabilities.includes(VM_TUNING)) return undefined
-
-  const hasBandwidthLimit = spec.interfaces.some((nic) =>
-    effectiveInterfaceLimit(state, tenant, nic.limitBitsPerSecond),
-  )
-
-  // An agent is outdated only for work that it does at all: managing networks, or running VMs.
-  const ignoresBandwidthLimit = hasBandwidthLimit && capabilities.includes('network')
-  const unsupportedFeature = ignoresBandwidthLimit
-    ? 'bandwidth limits'
-    : runsVms && firstTuningFeature(state, spec)
-
-  return unsupportedFeature
-    ? `its agent does not support ${unsupportedFeature}; run keelson node upgrade`
-    : undefined
-}
-
-/** Names the first guest setting that needs an agent with the VM_TUNING capability, if any. */
-function firstTuningFeature(
-  state: StateView,
-  { compute, disks, interfaces }: VirtualMachineSpec,
-): string | undefined {
-  if (compute.guestOs === 'Windows') return 'Windows settings'
-  if (interfaces.some(({ model }) => model === 'E1000e')) return 'e1000e interfaces'
-  return disks.some((disk) => diskLimitsOf(state, disk)) ? 'disk limits' : undefined
 }
 
 /**

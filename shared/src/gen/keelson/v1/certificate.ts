@@ -88,7 +88,7 @@ export interface CaPendingNode {
   name: string;
   /** Why it has not followed. */
   reason: string;
-  /** Whether the node is online and its agent supports rotation, so that it needs no help. */
+  /** Whether the node is online, so that it needs no help. */
   progressing: boolean;
   /** Whether the node is online. */
   online: boolean;

@@ -692,10 +692,7 @@ export interface CreateJoinTokenRequest {
   uses: number;
   /** Name of the only node that may join with it; empty for any. */
   node: string;
-  /**
-   * Validate the request without changing anything. Over gRPC, coordinators before 0.3.0
-   * ignore this.
-   */
+  /** Validate the request without changing anything. */
   dryRun?: boolean | undefined;
 }
 
@@ -721,10 +718,7 @@ export interface ListJoinTokensResponse {
 export interface DeleteJoinTokenRequest {
   /** Its id. */
   id: string;
-  /**
-   * Validate the request without changing anything. Over gRPC, coordinators before 0.3.0
-   * ignore this.
-   */
+  /** Validate the request without changing anything. */
   dryRun?: boolean | undefined;
 }
 
@@ -742,10 +736,7 @@ export interface CreateUserTokenRequest {
   validForSeconds: number;
   /** Restricts the token to this tenant and its descendants; empty for a cluster-wide token. */
   tenant: string;
-  /**
-   * Validate the request without changing anything. Over gRPC, coordinators before 0.3.0
-   * ignore this.
-   */
+  /** Validate the request without changing anything. */
   dryRun?: boolean | undefined;
 }
 
@@ -771,10 +762,7 @@ export interface ListUserTokensResponse {
 export interface DeleteUserTokenRequest {
   /** Its id. */
   id: string;
-  /**
-   * Validate the request without changing anything. Over gRPC, coordinators before 0.3.0
-   * ignore this.
-   */
+  /** Validate the request without changing anything. */
   dryRun?: boolean | undefined;
 }
 

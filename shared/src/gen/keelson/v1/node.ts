@@ -307,7 +307,7 @@ export interface NodeStatus {
   podUse?:
     | PodUse
     | undefined;
-  /** IP address for snapshot transfers and offline moves; absent if the agent is too old for them. */
+  /** IP address for snapshot transfers and offline moves; absent until the agent has reported one. */
   transferAddress?:
     | string
     | undefined;
@@ -515,10 +515,7 @@ export interface DrainNodeRequest {
   bandwidthBytesPerSecond?:
     | bigint
     | undefined;
-  /**
-   * Maintenance mode: move only VMs and NAT gateways, and leave the replicas in place. Coordinators
-   * before 0.4.0 ignore this; a dry run's `maintenance_until` shows that it is supported.
-   */
+  /** Maintenance mode: move only VMs and NAT gateways, and leave the replicas in place. */
   keepReplicas?:
     | boolean
     | undefined;

@@ -1364,7 +1364,7 @@ export interface VmDefaults {
 export interface GetVmDefaultsResponse {
   /** CPU model of VMs that name none. */
   cpuModel: string;
-  /** The other defaults; absent from coordinators up to 0.4.0. */
+  /** The other defaults. */
   defaults?:
     | VmDefaults
     | undefined;
