@@ -1,4 +1,5 @@
-/** Clocks, random numbers, backoff, reconcile loops and keyed queues. No I/O. */
+/** Clocks, random numbers, backoff, polling, reconcile loops and keyed queues. No I/O. */
+export * from './attempts.ts'
 export * from './backoff.ts'
 export * from './clock.ts'
 export * from './keyed-queue.ts'
