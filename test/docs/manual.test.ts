@@ -21,9 +21,11 @@ async function usageErrorOf(words: readonly string[]): Promise<string | undefine
 
 describe('commands in the manual', () => {
   it('use only verbs, flags and values that the CLI accepts', async () => {
-    const commands = written.flatMap(([path, text]) =>
-      commandsOf(text).map((words) => ({ path, words })),
-    )
+    const commands = written.flatMap(([path, text]) => {
+      // The changelog's earlier sections are followed with the CLI of their own release.
+      const current = path === 'CHANGELOG.md' ? text.split(/^## /m)[1]! : text
+      return commandsOf(current).map((words) => ({ path, words }))
+    })
 
     const rejected: string[] = []
     for (const { path, words } of commands) {

@@ -76,7 +76,7 @@ it.each([
   ['a.ts', `fail(\`keelson ${hole('noun')} grow\`)`, 'no command fits'],
   ['a.ts', "fail('run keelson volume update a --size SIZE ' + '--fast')", "option '--fast'"],
   ['a.ts', "fail('run keelson volume clone a')", "required option '--name"],
-  ['a.ts', "fail('run keelson volume show a b')", 'too many arguments'],
+  ['a.ts', "fail('run keelson cluster status a')", 'too many arguments'],
   ['console/a.tsx', 'const a = <code>keelson node join</code>', 'unknown command'],
   ['console/a.ts', "cli('volume clone', [name], { to })", "option '--to'"],
   ['console/a.ts', "const b = { cpus }; cli('tenant update', [a], { ...b })", "option '--cpus'"],

@@ -23,7 +23,7 @@ const COMMAND =
 
 /** A shell operator, or the punctuation or word with which a sentence goes on. */
 const END =
-  /[`;|]|[.,:)](?: |$)| [>#&(…\\]| \d>| <[< ]| -- |["')]+(?:[.,:]? |[.,:]?$)| {2}| (?:and|or|to|on|in|for|with|if|as|at|there|first|again|copies|lists|makes|names|prints|reports|shows|tells|keelson)\b(?!-)/
+  /[`;|]|[.,:)](?: |$)| [>#&(…\\]| \d>| <[< ]| -- |["')]+(?:[.,:]? |[.,:]?$)| {2}| (?:and|or|to|on|in|for|with|if|as|at|there|first|again|changes|copies|lists|makes|names|prints|reports|shows|tells|keelson)\b(?!-)/
 
 /** NAME, <name>, {}, … and shell variables. */
 const PLACEHOLDER = /‹|\b[A-Z]+\b|[<{…$]/
@@ -53,7 +53,7 @@ function commandsInText(text: string): PrintedCommand[] {
     .map(([, rest = '']) => {
       const words = rest.split(END)[0]!.trim().split(' ')
 
-      // A sentence may name a command and its flags, but one with an argument is there to be copied.
+      // A sentence may name a command and its flags, but one with an argument gets copied.
       const named = words.join(' ').split(' --')[0]
       const isOnlyNamed = PATHS.some((path) => path.join(' ') === named)
       return { words, isPartial: isOnlyNamed || rest.includes(' …') }
@@ -67,8 +67,9 @@ export async function rejectionOf({
 }: PrintedCommand): Promise<string | undefined> {
   if (!words.includes(ANY_WORD)) return parserError(words, isPartial)
 
-  // A computed noun or verb: some command must fit the other words.
-  const fitting = PATHS.filter((path) =>
+  // A computed noun or verb: some command must fit the other words. "apply" would take any verb.
+  const hasVerb = /^[a-z]/.test(words[1] ?? '')
+  const fitting = PATHS.filter(({ length }) => length > 1 || !hasVerb).filter((path) =>
     path.every((word, index) => [word, ANY_WORD].includes(words[index]!)),
   )
 

@@ -32,7 +32,7 @@ function nodesBelow(node: Syntax): Syntax[] {
   return [node, ...children.flatMap(nodesBelow)]
 }
 
-/** Every string of a file. A concatenation is one string, and a condition yields both of its own. */
+/** Every string of a file. A concatenation is one string, and a condition yields two. */
 export function stringsOf(path: string, text: string): string[] {
   const nodes = syntaxOf(path, text)
   const parts = new Set(nodes.filter(isConcatenation).flatMap(({ left, right }) => [left, right]))

@@ -1,9 +1,9 @@
 /**
  * Lists and fetches the cluster backups in a backup target, and marks new ones complete. Their
- * layout is a stored format. Each backup is two restic snapshots: the file of `cluster backup create`, and
- * a marker that is stored once the file has been read back. A killed upload can leave a truncated
- * file, so only files with a marker count. Image files are snapshots of their own, which the
- * backups of a schedule share.
+ * layout is a stored format. Each backup is two restic snapshots: the file of `cluster backup
+ * create`, and a marker that is stored once the file has been read back. A killed upload can leave
+ * a truncated file, so only files with a marker count. Image files are snapshots of their own,
+ * which the backups of a schedule share.
  */
 
 import { createWriteStream } from 'node:fs'
