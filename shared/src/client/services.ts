@@ -36,44 +36,7 @@ type Call<Method> = Method extends {
 /** The methods of a service. */
 export type Service<Methods> = { readonly [Name in keyof Methods]: Call<Methods[Name]> }
 
-/** Every service of the API by what it is about. */
-export interface Services {
-  readonly apps: Service<typeof api.AppServiceService>
-  readonly audit: Service<typeof api.AuditServiceService>
-  readonly backups: Service<typeof api.BackupServiceService>
-  readonly backupTargets: Service<typeof api.BackupTargetServiceService>
-  readonly bridges: Service<typeof api.BridgeServiceService>
-  readonly cluster: Service<typeof api.ClusterServiceService>
-  readonly consoles: Service<typeof api.ConsoleServiceService>
-  readonly disks: Service<typeof api.DiskServiceService>
-  readonly events: Service<typeof api.EventServiceService>
-  readonly floatingIps: Service<typeof api.FloatingIpServiceService>
-  readonly hardwareProfiles: Service<typeof api.HardwareProfileServiceService>
-  readonly images: Service<typeof api.ImageServiceService>
-  readonly loadBalancers: Service<typeof api.LoadBalancerServiceService>
-  readonly networks: Service<typeof api.NetworkServiceService>
-  readonly nodes: Service<typeof api.NodeServiceService>
-  readonly oidc: Service<typeof api.OidcServiceService>
-  readonly notificationTargets: Service<typeof api.NotificationTargetServiceService>
-  readonly operations: Service<typeof api.OperationServiceService>
-  readonly placement: Service<typeof api.PlacementServiceService>
-  readonly replication: Service<typeof api.ReplicationServiceService>
-  readonly resources: Service<typeof api.ResourceServiceService>
-  readonly routers: Service<typeof api.RouterServiceService>
-  readonly schedules: Service<typeof api.ScheduleServiceService>
-  readonly securityGroups: Service<typeof api.SecurityGroupServiceService>
-  readonly settings: Service<typeof api.SettingServiceService>
-  readonly snapshots: Service<typeof api.SnapshotServiceService>
-  readonly sshKeys: Service<typeof api.SshKeyServiceService>
-  readonly storageClasses: Service<typeof api.StorageClassServiceService>
-  readonly storagePools: Service<typeof api.StoragePoolServiceService>
-  readonly tenants: Service<typeof api.TenantServiceService>
-  readonly virtualMachines: Service<typeof api.VirtualMachineServiceService>
-  readonly vmSnapshots: Service<typeof api.VmSnapshotServiceService>
-  readonly volumes: Service<typeof api.VolumeServiceService>
-}
-
-const SERVICES: Readonly<Record<keyof Services, ServiceMethods>> = {
+const SERVICES = {
   apps: api.AppServiceService,
   audit: api.AuditServiceService,
   backups: api.BackupServiceService,
@@ -109,6 +72,11 @@ const SERVICES: Readonly<Record<keyof Services, ServiceMethods>> = {
   volumes: api.VolumeServiceService,
 }
 
+/** Every service of the API by what it is about. */
+export type Services = {
+  readonly [Name in keyof typeof SERVICES]: Service<(typeof SERVICES)[Name]>
+}
+
 /** What all calls over one channel have in common. */
 export interface Calling {
   readonly channel: Channel
@@ -120,7 +88,7 @@ export interface Calling {
 
 /** All services over one channel. */
 export function servicesOf(calling: Calling): Services {
-  const services = Object.entries(SERVICES).map(([name, methods]) => {
+  const services = Object.entries<ServiceMethods>(SERVICES).map(([name, methods]) => {
     const calls = Object.entries(methods).map(([method, definition]) => [
       method,
       callOf(calling, method, definition),
