@@ -11,7 +11,7 @@ import {
 } from '@keelson/shared/bundles'
 import { KeelsonError } from '@keelson/shared/errors'
 import { plural } from '@keelson/shared/model'
-import { sleep } from '@keelson/shared/runtime'
+import { attempts } from '@keelson/shared/runtime'
 import { type Kubectl, servesKinds } from '../../kubectl/index.ts'
 import { toYaml } from '../../output/index.ts'
 import type { Session } from '../../verb/index.ts'
@@ -82,25 +82,24 @@ async function awaitFlux(
   kubectl: Kubectl,
   first: readonly SelectedComponent[],
 ): Promise<void> {
-  const until = terminal.clock.now() + (givenTimeoutMs ?? FLUX_START_MS)
   const components = first.map(({ component }) => component)
-  while (!(await servesKinds(kubectl, FLUX_KINDS))) {
+  let hint: string | undefined
+  for await (const _ of attempts(terminal, givenTimeoutMs ?? FLUX_START_MS, COMPONENTS_LOOK_MS)) {
+    if (await servesKinds(kubectl, FLUX_KINDS)) return
+
     const problem = findPodProblem(await readPods(kubectl, components))
     if (problem?.isFailure) progress.warn(problem.message)
 
+    hint = problem?.message
     progress.show('waiting for Flux to start')
-
-    if (terminal.clock.now() >= until) {
-      throw new KeelsonError('DEADLINE_EXCEEDED', 'timed out waiting for Flux to start', {
-        details: [
-          problem?.message ?? 'see kubectl get fluxinstances --all-namespaces',
-          'repeat the command to continue',
-        ],
-      })
-    }
-
-    await sleep(terminal.clock, COMPONENTS_LOOK_MS, terminal.signal)
   }
+
+  throw new KeelsonError('DEADLINE_EXCEEDED', 'timed out waiting for Flux to start', {
+    details: [
+      hint ?? 'see kubectl get fluxinstances --all-namespaces',
+      'repeat the command to continue',
+    ],
+  })
 }
 
 /** The status of the selected components. A disabled one may stay broken. */
@@ -123,10 +122,13 @@ async function readProgress({ kubectl, plan }: PreparedBundlePlan): Promise<Comp
  */
 export async function awaitReady(session: Session, prepared: PreparedBundlePlan): Promise<void> {
   const { givenTimeoutMs, progress, terminal } = session
-  const until = terminal.clock.now() + (givenTimeoutMs ?? PATIENCE_MS)
-  for (;;) {
+  const timeoutMs = givenTimeoutMs ?? PATIENCE_MS
+  const until = terminal.clock.now() + timeoutMs
+  let open: ComponentStatus[] = []
+  for await (const _ of attempts(terminal, timeoutMs, COMPONENTS_LOOK_MS)) {
     const all = await readProgress(prepared)
-    const open = all.filter(({ state }) => state !== 'ready' && state !== 'suspended')
+    open = all.filter(({ state }) => state !== 'ready' && state !== 'suspended')
+
     if (open.length === 0) {
       const keelson = all.find(({ component }) => component === KEELSON_COMPONENT)
       if (keelson?.state === 'ready') await awaitPlatform(session, prepared.kubectl, until)
@@ -139,18 +141,14 @@ export async function awaitReady(session: Session, prepared: PreparedBundlePlan)
 
     const next = open.find(({ state }) => state === 'starting')?.component
     progress.show(`${all.length - open.length} of ${all.length} ready${next ? `; ${next}` : ''}`)
-
-    if (terminal.clock.now() >= until) {
-      const subject = plural(open.length, 'component is', 'components are')
-      throw new KeelsonError('DEADLINE_EXCEEDED', `${subject} not ready yet`, {
-        details: open
-          .filter(({ state }) => state !== 'waiting')
-          .map(({ component, message }) => `${component}: ${message}`),
-      })
-    }
-
-    await sleep(terminal.clock, COMPONENTS_LOOK_MS, terminal.signal)
   }
+
+  const subject = plural(open.length, 'component is', 'components are')
+  throw new KeelsonError('DEADLINE_EXCEEDED', `${subject} not ready yet`, {
+    details: open
+      .filter(({ state }) => state !== 'waiting')
+      .map(({ component, message }) => `${component}: ${message}`),
+  })
 }
 
 /** Waits for the objects that the Kubernetes layer creates after Flux has installed it. */
@@ -159,18 +157,15 @@ async function awaitPlatform(
   kubectl: Kubectl,
   until: number,
 ): Promise<void> {
-  for (;;) {
-    const missing = await missingFromPlatform(kubectl)
+  let missing: string | undefined
+  for await (const _ of attempts(terminal, until - terminal.clock.now(), LOOK_MS)) {
+    missing = await missingFromPlatform(kubectl)
     if (!missing) return
 
     progress.show(`waiting for ${missing}`)
-
-    if (terminal.clock.now() >= until) {
-      throw new KeelsonError('DEADLINE_EXCEEDED', `timed out waiting for ${missing}`, {
-        details: ['see kubectl -n keelson-csi logs deployment/keelson-kubernetes'],
-      })
-    }
-
-    await sleep(terminal.clock, LOOK_MS, terminal.signal)
   }
+
+  throw new KeelsonError('DEADLINE_EXCEEDED', `timed out waiting for ${missing}`, {
+    details: ['see kubectl -n keelson-csi logs deployment/keelson-kubernetes'],
+  })
 }

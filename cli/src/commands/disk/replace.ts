@@ -11,7 +11,7 @@ import {
   StoragePoolServiceService,
 } from '@keelson/shared/api'
 import { errorChain, KeelsonError } from '@keelson/shared/errors'
-import { sleep } from '@keelson/shared/runtime'
+import { attempts } from '@keelson/shared/runtime'
 import type { Client } from '../../client/index.ts'
 import { usageError } from '../../errors/index.ts'
 import { outcomeView } from '../../resource/index.ts'
@@ -169,8 +169,7 @@ async function untilExchanged(session: Session, old: Disk): Promise<Disk> {
   await light(session, old, LED_SECONDS).catch((error) => progress.warn(errorChain(error)))
   progress.note(`${diskKind.id(old)} can be pulled now (${old.disk?.model} ${old.disk?.serial})`)
 
-  const giveUpAt = terminal.clock.now() + timeoutMs
-  while (terminal.clock.now() < giveUpAt) {
+  for await (const _ of attempts(terminal, timeoutMs, LOOK_MS)) {
     const now = await allDisks(client, node)
     const isOut = !now.some((disk) => uidOf(disk) === uidOf(old))
     const fresh = now.find((disk) => !known.has(uidOf(disk)))
@@ -185,7 +184,6 @@ async function untilExchanged(session: Session, old: Disk): Promise<Disk> {
     }
 
     progress.show(isOut ? 'waiting for the new disk' : 'waiting until the disk is pulled')
-    await sleep(terminal.clock, LOOK_MS, terminal.signal)
   }
 
   throw new KeelsonError('DEADLINE_EXCEEDED', `no new disk was detected on node ${node}`)

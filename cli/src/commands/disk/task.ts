@@ -1,7 +1,7 @@
 /** Waits for a node to finish a disk task, such as a wipe. */
 import { DiskServiceService, DiskTaskPhase } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
-import { sleep } from '@keelson/shared/runtime'
+import { attempts } from '@keelson/shared/runtime'
 import type { Session } from '../../verb/index.ts'
 
 const INTERVAL_MS = 500
@@ -14,11 +14,9 @@ export async function waitForTask(
   what: string,
 ): Promise<void> {
   const { progress, terminal, timeoutMs } = session
-  const { clock, signal } = terminal
   const client = await session.client()
-  const giveUpAt = clock.now() + timeoutMs
   try {
-    for (;;) {
+    for await (const _ of attempts(terminal, timeoutMs, INTERVAL_MS)) {
       const { message, phase } = await client.call(DiskServiceService.getDiskTask, { node, task })
       if (phase === DiskTaskPhase.DISK_TASK_PHASE_DONE) return
 
@@ -26,13 +24,10 @@ export async function waitForTask(
         throw new KeelsonError('ABORTED', `${what} failed on ${node}: ${message}`)
       }
 
-      if (clock.now() >= giveUpAt) {
-        throw new KeelsonError('DEADLINE_EXCEEDED', `timed out waiting for node ${node}: ${what}`)
-      }
-
       progress.show(`waiting for ${node}: ${what}`)
-      await sleep(clock, INTERVAL_MS, signal)
     }
+
+    throw new KeelsonError('DEADLINE_EXCEEDED', `timed out waiting for node ${node}: ${what}`)
   } finally {
     progress.clear()
   }

@@ -11,7 +11,7 @@ import {
   VolumeServiceService,
 } from '@keelson/shared/api'
 import { ifFound, KeelsonError } from '@keelson/shared/errors'
-import { sleep } from '@keelson/shared/runtime'
+import { attempts } from '@keelson/shared/runtime'
 import { type Client, listPages } from '../../client/index.ts'
 import { duration, size } from '../../output/index.ts'
 import type { Session } from '../../verb/index.ts'
@@ -142,22 +142,15 @@ export async function untilHealthy(
   timeoutMs: number,
 ): Promise<Node> {
   const look = watchHealth(await session.client(), name, volumes)
-  const { clock, signal } = session.terminal
-  const deadline = clock.now() + timeoutMs
-  for (;;) {
+  let details: string[] = []
+  for await (const _ of attempts(session.terminal, timeoutMs, LOOK_MS)) {
     const { node, problem } = await look()
     if (node && problem === '') return node
 
+    details = [problem]
     session.progress.show(`node/${name}: ${problem}`)
-
-    if (clock.now() > deadline) {
-      throw new KeelsonError(
-        'DEADLINE_EXCEEDED',
-        `node/${name} is not healthy after ${duration(timeoutMs)}`,
-        { details: [problem] },
-      )
-    }
-
-    await sleep(clock, LOOK_MS, signal)
   }
+
+  const message = `node/${name} is not healthy after ${duration(timeoutMs)}`
+  throw new KeelsonError('DEADLINE_EXCEEDED', message, { details })
 }

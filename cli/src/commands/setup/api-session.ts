@@ -1,6 +1,6 @@
 /** Connects a setup to its cluster, with calls that outlast leader changes. */
-import { isCode, KeelsonError } from '@keelson/shared/errors'
-import { sleep } from '@keelson/shared/runtime'
+import { KeelsonError } from '@keelson/shared/errors'
+import { attempts, untilAnswered } from '@keelson/shared/runtime'
 import { type Client, createClient } from '../../client/index.ts'
 import { type Credentials, parseContexts } from '../../context/index.ts'
 import { duration } from '../../output/index.ts'
@@ -42,23 +42,14 @@ export function sessionFor(
 
 /** A session that repeats unanswered calls. All calls of a setup are safe to repeat. */
 export function withRetries(session: Session, client: Client): Session {
-  const { clock, signal } = session.terminal
   const timeoutMs = session.givenTimeoutMs ?? STEP_TIMEOUT_MS
 
-  const call: Client['call'] = async (method, request) => {
-    const deadline = clock.now() + timeoutMs
-    for (;;) {
-      try {
-        return await client.call(method, request, Math.min(timeoutMs, CALL_TIMEOUT_MS))
-      } catch (error) {
-        const isUnanswered = isCode(error, 'UNAVAILABLE') || isCode(error, 'DEADLINE_EXCEEDED')
-        if (!isUnanswered || clock.now() > deadline) throw error
-
-        session.progress.warn('the coordinators do not answer; trying again')
-        await sleep(clock, RETRY_MS, signal)
-      }
-    }
-  }
+  const call: Client['call'] = (method, request) =>
+    untilAnswered(
+      attempts(session.terminal, timeoutMs, RETRY_MS),
+      () => client.call(method, request, Math.min(timeoutMs, CALL_TIMEOUT_MS)),
+      () => session.progress.warn('the coordinators do not answer; trying again'),
+    )
 
   return { ...session, timeoutMs, client: async () => ({ ...client, call }) }
 }
@@ -68,14 +59,13 @@ export async function untilResolved(
   { progress, terminal, timeoutMs }: Session,
   findProblem: () => Promise<string>,
 ): Promise<void> {
-  const { clock, signal } = terminal
-  const deadline = clock.now() + timeoutMs
-  for (let problem = await findProblem(); problem !== ''; problem = await findProblem()) {
-    if (clock.now() > deadline) {
-      throw new KeelsonError('DEADLINE_EXCEEDED', `after ${duration(timeoutMs)}: ${problem}`)
-    }
+  let problem = ''
+  for await (const _ of attempts(terminal, timeoutMs, RETRY_MS)) {
+    problem = await findProblem()
+    if (problem === '') return
 
     progress.show(problem)
-    await sleep(clock, RETRY_MS, signal)
   }
+
+  throw new KeelsonError('DEADLINE_EXCEEDED', `after ${duration(timeoutMs)}: ${problem}`)
 }

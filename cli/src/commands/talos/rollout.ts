@@ -3,7 +3,7 @@
  * rolling reboot; before Keelson is installed, only Talos' own health counts.
  */
 import { errorChain, isCode, KeelsonError } from '@keelson/shared/errors'
-import { sleep } from '@keelson/shared/runtime'
+import { attempts } from '@keelson/shared/runtime'
 import { duration, plainTable, renderTable } from '../../output/index.ts'
 import { requireConsent } from '../../servers/index.ts'
 import { createTalosRestart, type TalosCluster } from '../../talos/index.ts'
@@ -145,30 +145,24 @@ async function waitFor(
   address: string,
   step: () => Promise<string>,
 ): Promise<void> {
-  const { clock, signal } = terminal
-  const deadline = clock.now() + givenTimeoutMs
-  for (;;) {
-    const problem = await step().catch((error: unknown) => {
-      signal.throwIfAborted()
+  let problem = ''
+  for await (const _ of attempts(terminal, givenTimeoutMs, POLL_MS)) {
+    problem = await step().catch((error: unknown) => {
+      terminal.signal.throwIfAborted()
 
       // Talos cancels open calls when it shuts down.
       const codes = ['UNAVAILABLE', 'DEADLINE_EXCEEDED', 'CANCELLED'] as const
       if (codes.some((code) => isCode(error, code))) return errorChain(error)
       throw error
     })
+
     if (problem === '') return
 
-    if (clock.now() >= deadline) {
-      throw new KeelsonError(
-        'DEADLINE_EXCEEDED',
-        `gave up on ${address} after ${duration(givenTimeoutMs)}: ${problem}`,
-        {
-          details: ['check its console, then repeat the command; completed nodes are skipped'],
-        },
-      )
-    }
-
     progress.show(`${address}: ${problem}`)
-    await sleep(clock, POLL_MS, signal)
   }
+
+  const message = `gave up on ${address} after ${duration(givenTimeoutMs)}: ${problem}`
+  throw new KeelsonError('DEADLINE_EXCEEDED', message, {
+    details: ['check its console, then repeat the command; completed nodes are skipped'],
+  })
 }

@@ -2,7 +2,7 @@
 import { PassThrough } from 'node:stream'
 import { errorChain, isCode, KeelsonError } from '@keelson/shared/errors'
 import type { RemoteHost } from '@keelson/shared/exec'
-import { sleep } from '@keelson/shared/runtime'
+import { attempts } from '@keelson/shared/runtime'
 import { duration } from '../../output/index.ts'
 import type { Session } from '../../verb/index.ts'
 
@@ -83,10 +83,9 @@ export async function waitFor<T>(
   what: string,
   attempt: () => Promise<T | undefined | false>,
 ): Promise<T> {
-  const { clock, signal } = session.terminal
   const timeoutMs = session.givenTimeoutMs ?? PATIENCE_MS
-  const deadline = clock.now() + timeoutMs
-  for (let details: readonly string[] = []; ; ) {
+  let details: readonly string[] = []
+  for await (const _ of attempts(session.terminal, timeoutMs, RETRY_MS)) {
     try {
       const result = await attempt()
       if (result !== undefined && result !== false) return result
@@ -96,17 +95,11 @@ export async function waitFor<T>(
       details = KeelsonError.from(error).details
     }
 
-    if (clock.now() > deadline) {
-      throw new KeelsonError(
-        'DEADLINE_EXCEEDED',
-        `gave up waiting for ${what} after ${duration(timeoutMs)}`,
-        { details },
-      )
-    }
-
     session.progress.show(`waiting for ${what}`)
-    await sleep(clock, RETRY_MS, signal)
   }
+
+  const message = `gave up waiting for ${what} after ${duration(timeoutMs)}`
+  throw new KeelsonError('DEADLINE_EXCEEDED', message, { details })
 }
 
 /** Like `Promise.all`, but no step is still running when it fails. */

@@ -4,8 +4,7 @@ import {
   type ImportProgress,
   VirtualMachineServiceService,
 } from '@keelson/shared/api'
-import { isCode } from '@keelson/shared/errors'
-import { sleep } from '@keelson/shared/runtime'
+import { attempts, sleep, untilAnswered } from '@keelson/shared/runtime'
 import type { Session } from '../../../../verb/index.ts'
 
 export interface ImportUpload {
@@ -31,22 +30,10 @@ export async function openUpload(
   const client = await session.client()
   const { clock, signal } = session.terminal
 
-  function pause(reason: string): Promise<void> {
-    session.progress.show(`${ids.name}: ${reason}`)
-    return sleep(clock, RETRY_MS, signal)
-  }
-
-  async function retrying<T>(call: () => Promise<T>): Promise<T> {
-    for (const endAt = clock.now() + COORDINATOR_PATIENCE_MS; ; ) {
-      try {
-        return await call()
-      } catch (error) {
-        const isTransient = isCode(error, 'UNAVAILABLE') || isCode(error, 'DEADLINE_EXCEEDED')
-        if (!isTransient || clock.now() > endAt) throw error
-
-        await pause('waiting for the coordinator')
-      }
-    }
+  function retrying<T>(call: () => Promise<T>): Promise<T> {
+    return untilAnswered(attempts(session.terminal, COORDINATOR_PATIENCE_MS, RETRY_MS), call, () =>
+      session.progress.show(`${ids.name}: waiting for the coordinator`),
+    )
   }
 
   async function record(disks: ImportProgress[], complete: boolean): Promise<void> {
@@ -61,7 +48,8 @@ export async function openUpload(
         )
         if (written) return
 
-        await pause(message)
+        session.progress.show(`${ids.name}: ${message}`)
+        await sleep(clock, RETRY_MS, signal)
       }
     },
     record: (progress) => retrying(() => record([progress], false)),
