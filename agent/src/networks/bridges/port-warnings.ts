@@ -1,5 +1,5 @@
 /** Finds problems with ports that Open vSwitch has accepted but that do not work as specified. */
-import type { LinkNeighbour } from '@keelson/shared/model'
+import { commonSwitch, type LinkNeighbour } from '@keelson/shared/model'
 import type { SwitchLink, SwitchPort } from './switch.ts'
 
 /** The ports at the other ends of the cables, by link, as far as they are known. */
@@ -63,14 +63,9 @@ function speedRemark(links: readonly SwitchLink[]): string | undefined {
 
 /** A bond at one switch ends with it. A link that hears several neighbours says nothing. */
 function switchRemark(links: readonly SwitchLink[], cabling: Cabling): string | undefined {
-  const switches = links.map(({ name }) => {
-    const [one, ...others] = cabling.get(name) ?? []
-    return others.length === 0 ? (one?.systemName ?? one?.chassisId) : undefined
-  })
-
-  const [first] = switches
-  if (first === undefined || switches.some((one) => one !== first)) return undefined
-  return `all its links connect to ${first}`
+  const neighbours = links.map(({ name }) => cabling.get(name) ?? [])
+  const only = commonSwitch(neighbours.map((heard) => (heard.length === 1 ? heard[0] : undefined)))
+  return only && `all its links connect to ${only}`
 }
 
 /** The database has no order. */

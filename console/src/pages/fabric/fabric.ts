@@ -2,7 +2,7 @@
  * Builds the cabling model from each node's bonds and LLDP neighbours, grouping switches that share
  * bonds. Pure.
  */
-import { byName, type NetworkLink } from '@keelson/shared/model'
+import { byName, commonSwitch, type NetworkLink, switchNameOf } from '@keelson/shared/model'
 
 /** A node's reported links. */
 export interface WiredNode {
@@ -95,7 +95,9 @@ function attachmentsOf({ gaps, isOnline, links, name: host }: WiredNode): readon
     if (!isBond && !own[0]!.carrier && !own[0]!.neighbour) return []
 
     const legs = own.map((link) => legOf(link, own, gaps))
-    return { host, isOnline, name, legs, problem: isBond ? onOneSwitch(legs) : undefined }
+    const only = commonSwitch(own.map(({ neighbour }) => neighbour))
+    const problem = only && `${own.length === 2 ? 'both' : 'all'} links connect to ${only}`
+    return { host, isOnline, name, legs, problem }
   })
 }
 
@@ -107,7 +109,7 @@ function legOf(
   const { name, neighbour, speedMbps } = link
   return {
     link: name,
-    at: neighbour?.systemName ?? neighbour?.chassisId,
+    at: switchNameOf(neighbour),
     port: neighbour?.portId,
     speedMbps,
     ...linkProblem(link, bond, gaps),
@@ -129,13 +131,6 @@ function linkProblem(
     problem: formatLinkSpeed(speedMbps),
     because: `another bond member runs at ${formatLinkSpeed(most)}`,
   }
-}
-
-function onOneSwitch(legs: readonly FabricLink[]): string | undefined {
-  const [first, ...others] = legs
-  const isOne = first?.at !== undefined && others.length > 0
-  if (!isOne || others.some(({ at }) => at !== first.at)) return undefined
-  return `${legs.length === 2 ? 'both' : 'all'} links connect to ${first.at}`
 }
 
 const switchesOf = ({ legs }: Attachment) =>

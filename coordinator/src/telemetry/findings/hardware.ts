@@ -2,7 +2,13 @@
  * Reports hardware that still works but needs attention, such as suspect components and flapping
  * links. Pure.
  */
-import type { HardwareSection, HealthFacts, NicFacts, PartHealth } from '@keelson/shared/model'
+import {
+  commonSwitch,
+  type HardwareSection,
+  type HealthFacts,
+  type NicFacts,
+  type PartHealth,
+} from '@keelson/shared/model'
 import { createCaseFinder, type RecordCases } from './cases.ts'
 
 type Parts = Exclude<keyof HealthFacts, 'bmc'>
@@ -41,8 +47,11 @@ export const hardwareCases = createCaseFinder<HardwareSection>(({ facts }, id): 
     ]
   }
 
-  const said = section === 'nics' && onOneSwitch(facts as NicFacts)
-  return said ? [['OneSwitch', caseOf(said)]] : []
+  if (section !== 'nics') return []
+
+  const neighbours = (facts as NicFacts).links.flatMap(({ neighbour }) => neighbour ?? [])
+  const only = commonSwitch(neighbours)
+  return only ? [['OneSwitch', caseOf(`all ${neighbours.length} links connect to ${only}`)]] : []
 })
 
 /** The finding that a link belongs to. The first matching entry of `LINK_FINDINGS` wins. */
@@ -64,12 +73,4 @@ const isSuspect = ({ verdict }: PartHealth) => verdict === 'WARN'
 
 function describe({ id, reasons }: PartHealth): string {
   return `${id}: ${reasons.map(({ message }) => message).join(', ')}`
-}
-
-/** Several cables that end at one switch; undefined if they do not. */
-function onOneSwitch({ links }: NicFacts): string | undefined {
-  const neighbours = links.flatMap(({ neighbour }) => neighbour ?? [])
-  const switches = new Set(neighbours.map(({ chassisId, systemName }) => systemName ?? chassisId))
-  if (neighbours.length < 2 || switches.size > 1) return undefined
-  return `all ${neighbours.length} links connect to ${[...switches][0]}`
 }
