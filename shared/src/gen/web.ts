@@ -4025,6 +4025,8 @@ const NodeVerdictShape: Shape = {
   reason: '',
   scores: [() => ScorePartShape],
   totalScore: 0,
+  neededBytes: { maybe: 0 },
+  availableBytes: { maybe: 0 },
 }
 
 const ScorePartShape: Shape = {

@@ -4,7 +4,7 @@
 import type { NodeVerdict, PlacementReport } from '@keelson/shared/model'
 import { Bar, Section } from '../../components/index.ts'
 import { count, countWithNoun } from '../../format.ts'
-import { parseSizeShortage, ruleName } from './rules.ts'
+import { ruleName, sizeShortageOf } from './rules.ts'
 
 /** Further nodes are counted but not shown. */
 const MOST_NODES = 120
@@ -104,14 +104,15 @@ export function FilterMatrix({
 
 function Cell({
   look,
-  of: { chosen, node, reason },
+  of: candidate,
   onPick,
 }: {
   readonly of: Candidate
   readonly look: string
   readonly onPick: (node: string) => void
 }) {
-  const part = parseSizeShortage({ reason })?.part ?? 0
+  const { chosen, node, reason } = candidate
+  const part = sizeShortageOf(candidate)?.part ?? 0
   return (
     <button
       type="button"

@@ -1,5 +1,6 @@
-/** Display names of placement rules, and parsing of the sizes in their rejection reasons. */
+/** Display names of placement rules, and the sizes that a rejected candidate lacks. */
 import type { NodeVerdict } from '@keelson/shared/model'
+import { bytes } from '../../format.ts'
 
 const RULES: Readonly<Record<string, string>> = {
   'node-online': 'Is online',
@@ -32,7 +33,7 @@ const RULES: Readonly<Record<string, string>> = {
 /** "Has the memory" for "memory"; a rule that is new here keeps its name. */
 export const ruleName = (filter: string) => RULES[filter] ?? filter
 
-/** Two sizes of a reason, "needs 441.4 GiB of memory, 414.6 GiB are left". */
+/** What a rejected candidate needs and has, such as "441 GiB" and "415 GiB". */
 export interface SizeShortage {
   readonly needs: string
   readonly has: string
@@ -40,19 +41,13 @@ export interface SizeShortage {
   readonly part: number
 }
 
-const SIZE = /([\d.]+) ([KMGTP]iB)/g
-const UNITS = ['KiB', 'MiB', 'GiB', 'TiB', 'PiB']
+/** Undefined unless the candidate lacks memory or pool capacity. */
+export function sizeShortageOf({
+  availableBytes = 0,
+  neededBytes,
+}: NodeVerdict): SizeShortage | undefined {
+  if (!neededBytes) return undefined
 
-/** Undefined for a reason without two sizes. */
-export function parseSizeShortage({
-  reason,
-}: Pick<NodeVerdict, 'reason'>): SizeShortage | undefined {
-  const [needs, has] = [...reason.matchAll(SIZE)]
-  if (!needs || !has) return undefined
-
-  const [need, there] = [needs, has].map(
-    ([, number, unit = '']) => Number(number) * 1024 ** UNITS.indexOf(unit),
-  ) as [number, number]
-
-  return { needs: needs[0], has: has[0], part: Math.min(1, there / need) }
+  const part = Math.min(1, availableBytes / neededBytes)
+  return { needs: bytes(neededBytes), has: bytes(availableBytes), part }
 }

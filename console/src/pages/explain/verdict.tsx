@@ -2,7 +2,7 @@
 import type { NodeVerdict, WhyNot } from '@keelson/shared/model'
 import { Bar, Section, State, Table } from '../../components/index.ts'
 import { routeHref } from '../../route.ts'
-import { parseSizeShortage, ruleName } from './rules.ts'
+import { ruleName, sizeShortageOf } from './rules.ts'
 
 const SHOWN = 8
 
@@ -13,7 +13,7 @@ export function Verdict({
   readonly of: NodeVerdict
   readonly whyNot: WhyNot | undefined
 }) {
-  const need = parseSizeShortage(one)
+  const need = sizeShortageOf(one)
   const failed = (whyNot?.filters ?? []).filter(({ passed }) => !passed)
   const title = one.chosen
     ? `Why ${one.node}?`
@@ -104,7 +104,7 @@ export function Ranking({
 
   const near = of
     .flatMap((one) => {
-      const need = parseSizeShortage(one)
+      const need = sizeShortageOf(one)
       return need ? { ...one, need } : []
     })
     .toSorted((a, b) => b.need.part - a.need.part)

@@ -32,6 +32,18 @@ describe('the report on a failed placement', () => {
   const fits = (scene: PlacementFixture, demand = volumeDemand()) =>
     placeVolume(scene.state, subject, demand, BRIEF).places.length > 0
 
+  it('states the needed and available bytes of a full pool, and none for a pool that a rule rejects', () => {
+    const scene = nodes(2)
+    scene.volume('old', 80, ['n0'])
+
+    const demand = volumeDemand({ sizeBytes: 45 * GIB })
+    const verdicts = refused(scene, { ...demand, rules: { ...demand.rules, nodes: ['n0'] } }).nodes
+    expect(verdicts.map((one) => [one.node, one.neededBytes, one.availableBytes])).toEqual([
+      ['n0', 45 * GIB, 20 * GIB],
+      ['n1', undefined, undefined],
+    ])
+  })
+
   it('suggests moving another volume out of a full pool, after which the new volume fits', () => {
     const scene = nodes(2)
     scene.volume('old', 30, ['n0'])

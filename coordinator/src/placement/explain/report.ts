@@ -6,6 +6,8 @@ import {
   type PlacementReport,
   type VerdictGroup,
 } from '@keelson/shared/model'
+import type { CapacityObstacle } from '../choose/index.ts'
+import { columnResourceName } from '../guarantee/index.ts'
 import type { PlaceOptions } from '../types.ts'
 import type { CandidateEvaluator } from './evaluate.ts'
 import { normalizeScores, weightedTotal } from './scores.ts'
@@ -238,8 +240,21 @@ function verdictsOf(
       reason: failedStep < 0 ? '' : truncate(evaluator.reason(row, failedStep) ?? ''),
       scores: scores[index]!,
       totalScore: weightedTotal(scores[index]!),
+      ...(isCapacityStep(evaluator, failedStep) && sizesOf(evaluator.obstacle(row))),
     }
   })
+}
+
+/** The amounts of a failed capacity check, if they are bytes. */
+function sizesOf(obstacle: CapacityObstacle | null): Partial<NodeVerdict> {
+  if (!obstacle) return {}
+
+  const { column = 'memory', has, needs, rule } = obstacle
+  const resource = columnResourceName(rule === 'standby' ? column : rule)
+  if (!['space', 'memory_bytes', 'hugepage_bytes'].includes(resource)) return {}
+
+  // An overcommitted candidate has less than nothing left.
+  return { neededBytes: Math.ceil(needs), availableBytes: Math.max(0, Math.floor(has)) }
 }
 
 function truncate(reason: string): string {

@@ -17,6 +17,8 @@ export const nodeVerdictCodec = to.record<pb.NodeVerdict, model.NodeVerdict>({
   reason: to.text,
   scores: to.list(scorePartCodec),
   totalScore: to.number,
+  neededBytes: to.optional(to.int64),
+  availableBytes: to.optional(to.int64),
 })
 
 export const funnelStepCodec = to.record<pb.FunnelStep, model.FunnelStep>({

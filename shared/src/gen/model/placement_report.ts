@@ -26,6 +26,10 @@ export interface NodeVerdict {
   readonly scores: readonly ScorePart[]
   /** Sum of value times weight over scores; the highest wins. 0 if it was rejected. */
   readonly totalScore: number
+  /** If it was rejected for a lack of memory, hugepages or pool capacity: the bytes that are needed. */
+  readonly neededBytes?: number
+  /** The bytes that it has left; present together with needed_bytes. */
+  readonly availableBytes?: number
 }
 
 /** Candidates remaining after one filter. */

@@ -76,6 +76,12 @@ export interface NodeVerdict {
   scores: ScorePart[];
   /** Sum of value times weight over scores; the highest wins. 0 if it was rejected. */
   totalScore: number;
+  /** If it was rejected for a lack of memory, hugepages or pool capacity: the bytes that are needed. */
+  neededBytes?:
+    | bigint
+    | undefined;
+  /** The bytes that it has left; present together with needed_bytes. */
+  availableBytes?: bigint | undefined;
 }
 
 /** One part of a score. */
@@ -476,7 +482,17 @@ export const VerdictGroup: MessageFns<VerdictGroup> = {
 };
 
 function createBaseNodeVerdict(): NodeVerdict {
-  return { node: "", pool: "", chosen: false, rejectedBy: "", reason: "", scores: [], totalScore: 0 };
+  return {
+    node: "",
+    pool: "",
+    chosen: false,
+    rejectedBy: "",
+    reason: "",
+    scores: [],
+    totalScore: 0,
+    neededBytes: undefined,
+    availableBytes: undefined,
+  };
 }
 
 export const NodeVerdict: MessageFns<NodeVerdict> = {
@@ -501,6 +517,18 @@ export const NodeVerdict: MessageFns<NodeVerdict> = {
     }
     if (message.totalScore !== 0) {
       writer.uint32(57).double(message.totalScore);
+    }
+    if (message.neededBytes !== undefined) {
+      if (BigInt.asUintN(64, message.neededBytes) !== message.neededBytes) {
+        throw new globalThis.Error("value provided for field message.neededBytes of type uint64 too large");
+      }
+      writer.uint32(64).uint64(message.neededBytes);
+    }
+    if (message.availableBytes !== undefined) {
+      if (BigInt.asUintN(64, message.availableBytes) !== message.availableBytes) {
+        throw new globalThis.Error("value provided for field message.availableBytes of type uint64 too large");
+      }
+      writer.uint32(72).uint64(message.availableBytes);
     }
     return writer;
   },
@@ -574,6 +602,22 @@ export const NodeVerdict: MessageFns<NodeVerdict> = {
             message.totalScore = reader.double();
             continue;
           }
+          case 8: {
+            if (tag !== 64) {
+              break;
+            }
+
+            message.neededBytes = reader.uint64() as bigint;
+            continue;
+          }
+          case 9: {
+            if (tag !== 72) {
+              break;
+            }
+
+            message.availableBytes = reader.uint64() as bigint;
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -603,6 +647,16 @@ export const NodeVerdict: MessageFns<NodeVerdict> = {
         : isSet(object.total_score)
         ? globalThis.Number(object.total_score)
         : 0,
+      neededBytes: isSet(object.neededBytes)
+        ? BigInt(object.neededBytes)
+        : isSet(object.needed_bytes)
+        ? BigInt(object.needed_bytes)
+        : undefined,
+      availableBytes: isSet(object.availableBytes)
+        ? BigInt(object.availableBytes)
+        : isSet(object.available_bytes)
+        ? BigInt(object.available_bytes)
+        : undefined,
     };
   },
 
@@ -629,6 +683,12 @@ export const NodeVerdict: MessageFns<NodeVerdict> = {
     if (message.totalScore !== 0) {
       obj.totalScore = floatToJson(message.totalScore);
     }
+    if (message.neededBytes !== undefined) {
+      obj.neededBytes = message.neededBytes.toString();
+    }
+    if (message.availableBytes !== undefined) {
+      obj.availableBytes = message.availableBytes.toString();
+    }
     return obj;
   },
 
@@ -644,6 +704,12 @@ export const NodeVerdict: MessageFns<NodeVerdict> = {
     message.reason = object.reason ?? "";
     message.scores = object.scores?.map((e) => ScorePart.fromPartial(e)) || [];
     message.totalScore = object.totalScore ?? 0;
+    message.neededBytes = (object.neededBytes !== undefined && object.neededBytes !== null)
+      ? BigInt(object.neededBytes)
+      : undefined;
+    message.availableBytes = (object.availableBytes !== undefined && object.availableBytes !== null)
+      ? BigInt(object.availableBytes)
+      : undefined;
     return message;
   },
 };
