@@ -79,7 +79,8 @@ func withoutFirmwareDisk(state api.Object) api.Object {
 	return state.With(api.Object{"disks": slices.DeleteFunc(disks, isFirmwareDisk)})
 }
 
-// isVMReady does not wait for the start of a VM that no engine runs.
+// isVMReady reports whether the VM's own volumes are ready, and the VM is stopped or runs with its
+// current spec. A VM without an engine (libvirt or KubeVirt) never starts, so that is not awaited.
 func isVMReady(vm api.Object) bool {
 	isNew := vm.Object("meta").Int("generation") == 1 && phaseOf(vm) != "running"
 	for _, value := range vm.Object(ownVolumes) {

@@ -15,7 +15,11 @@ export function instanceNetworkNames({
   return (networks.length > 0 ? networks : subnets).map(({ name }) => name)
 }
 
-/** Makes the function that finds those of Keelson. One that a VM is in stays one. */
+/**
+ * Returns a function that selects the Keelson networks among the networks of a VMInstance. A
+ * network attachment in the namespace hides a Keelson network of the same name, unless the VM
+ * already has a port there: a new attachment must not move an interface to another network.
+ */
 export function createKeelsonNetworkFinder({
   api,
   cluster,
@@ -25,15 +29,14 @@ export function createKeelsonNetworkFinder({
     vm: VirtualMachine | undefined,
   ): Promise<readonly string[]> => {
     const ports = new Set(vm ? keelsonNetworkPorts(vm).map(({ name }) => name) : [])
-    const there = new Set(
+    const connected = new Set(
       vm?.spec?.interfaces.flatMap(({ name, network }) => (ports.has(name) ? network : [])),
     )
 
     const own: string[] = []
     for (const name of instanceNetworkNames(spec)) {
-      // What the namespace defines itself comes first.
       const isOwn =
-        there.has(name) ||
+        connected.has(name) ||
         (!(await api.get(NETWORK_ATTACHMENTS, `${namespace}/${name}`)) &&
           (await canUse(cluster, tenantOf(namespace!), name)))
       if (isOwn) own.push(name)

@@ -117,23 +117,28 @@ function endsAt(
 }
 
 function follow(state: StateView, from: TraceEndpoint, to: TraceEndpoint, packet: Packet): Trace {
-  const steps: TraceStep[] = []
-  const via = afterStaticRoute(state, from, to)
-  const dnat = via ?? afterDnat(state, to)
-  const target = dnat?.end ?? to
-  const next = via?.end ?? to
-  const isRouted = routedNetworks(state, from.network).includes(next.network)
+  // A static route leads the packet to a forwarding VM, and a floating IP to the VM behind it. Only
+  // the route changes where the packet is routed: a floating IP is translated when it arrives.
+  const staticRoute = afterStaticRoute(state, from, to)
+  const redirect = staticRoute ?? afterDnat(state, to)
+  const nextHop = staticRoute?.end ?? to
+  const receiver = redirect?.end ?? to
+
+  // The receiver sees the sender's own address, unless the packet leaves through the router's NAT.
+  const isRouted = routedNetworks(state, from.network).includes(nextHop.network)
   const source = isRouted ? from : afterSnat(state, from)
   const checks = [
     () => nodeStep(state, from),
     () => groupStep(state, from, to, packet, 'Egress'),
-    () => (via ? undefined : lanStep(state, from, to, packet)),
-    () => routeStep(state, from, next),
-    () => dnat?.step ?? unassignedStep(state, to),
-    () => nodeStep(state, target),
-    () => groupStep(state, target, source, packet, 'Ingress') ?? publicStep(state, target, source),
+    () => (staticRoute ? undefined : lanStep(state, from, to, packet)),
+    () => routeStep(state, from, nextHop),
+    () => redirect?.step ?? unassignedStep(state, to),
+    () => nodeStep(state, receiver),
+    () =>
+      groupStep(state, receiver, source, packet, 'Ingress') ?? publicStep(state, receiver, source),
   ]
 
+  const steps: TraceStep[] = []
   for (const check of checks) {
     const step = check()
     if (step) steps.push(step)
