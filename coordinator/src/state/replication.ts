@@ -1,11 +1,10 @@
 /** The DRBD capabilities of nodes, and which replicas of a volume connect to each other. */
 import {
-  isLocalOnlyAddress,
+  isUnreachableByPeers,
   type Node,
   type NodeReplication,
   REPLICATION_CAPABILITY,
   type Replica,
-  supportsDisklessClients,
   type Volume,
 } from '@keelson/shared/model'
 import type { StateView } from './cluster-state.ts'
@@ -57,22 +56,12 @@ export function replicationProblem(
   return replicationAddressProblem(node)
 }
 
-/** Why peers cannot connect to the node; undefined if they can. Simulated nodes share a host. */
+/** Why peers cannot connect to the node; undefined if they can. */
 export function replicationAddressProblem(node: Node | undefined): string | undefined {
+  if (!isUnreachableByPeers(node)) return undefined
+
   const address = node?.status.replication?.address
-  if (address === undefined || node?.status.simulated || !isLocalOnlyAddress(address)) {
-    return undefined
-  }
-
   return `peers cannot reach the node at ${address}; start its agent with --replication-address`
-}
-
-/** Whether the node's DRBD can attach only volumes that have a replica there. */
-export function needsLocalReplica(node: Node | undefined): boolean {
-  const profile = replicationProfileOf(node)
-  return (
-    profile !== undefined && !(profile.quorum && supportsDisklessClients(profile.moduleVersion))
-  )
 }
 
 /** Whether one of the volume's nodes connects two nodes at most: a third has to wait its turn. */

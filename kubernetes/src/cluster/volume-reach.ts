@@ -5,9 +5,9 @@
 import { createHash } from 'node:crypto'
 import { type Node, ReplicaPhase, ReplicaRole, type Volume } from '@keelson/shared/api'
 import {
-  isLocalOnlyAddress,
+  isUnreachableByPeers,
+  needsLocalReplica,
   REPLICATION_CAPABILITY,
-  supportsDisklessClients,
 } from '@keelson/shared/model'
 import { isReplicated } from './volume.ts'
 
@@ -27,11 +27,9 @@ function hasDrbd({ status }: Node): boolean {
   return Boolean(status?.replication || status?.capabilities.includes(REPLICATION_CAPABILITY))
 }
 
-/** Whether the node's DRBD version or address rules out volumes without a replica there. */
-export function needsLocalReplica(node: Node | undefined): boolean {
-  const { address = '', moduleVersion = '' } = node?.status?.replication ?? {}
-  if (isLocalOnlyAddress(address) && !node?.status?.simulated) return true
-  return !supportsDisklessClients(moduleVersion)
+/** Whether the node's DRBD version and address allow volumes without a replica there. */
+export function canBeClient(node: Node | undefined): boolean {
+  return !needsLocalReplica(node) && !isUnreachableByPeers(node)
 }
 
 /** Whether the node runs DRBD 8.4, whose replicas serve no diskless client of any version. */
@@ -60,7 +58,7 @@ export function whyCannotAttach(
   if (hasReplicaOn(volume, node.meta!.name)) return undefined
 
   const isOnOldDrbd = volume.status!.replicas.some((one) => refusesClients(nodes.get(one.node)))
-  if (!needsLocalReplica(node) && !isOnOldDrbd) return undefined
+  if (canBeClient(node) && !isOnOldDrbd) return undefined
   return `the node has no replica of volume ${name}, and cannot be its diskless client`
 }
 
@@ -77,7 +75,7 @@ export function reachLabelsOfNode(
   hasOldPeers: boolean,
 ): readonly string[] {
   if (!node || !hasDrbd(node)) return []
-  if (!needsLocalReplica(node) && !hasOldPeers) return [ANY_VOLUME]
+  if (canBeClient(node) && !hasOldPeers) return [ANY_VOLUME]
 
   // A label for every volume in the cluster could exceed the size limit of a Node object.
   const isMember = ({ status }: Volume): boolean =>

@@ -3,15 +3,9 @@
  * and its quota, so it can start when the hold ends. Anything that stops VMs adds a row here.
  */
 import { KeelsonError, type Reason } from '@keelson/shared/errors'
-import { isDiskful, type Volume } from '@keelson/shared/model'
+import { isDiskful, needsLocalReplica, type Volume } from '@keelson/shared/model'
 import { findConflict } from '../../operations/index.ts'
-import {
-  engineOf,
-  needsLocalReplica,
-  type StateView,
-  suspensionOf,
-  type VmRecord,
-} from '../../state/index.ts'
+import { engineOf, type StateView, suspensionOf, type VmRecord } from '../../state/index.ts'
 import { assignmentRecordId } from './assignment.ts'
 import { isShutDown } from './lookup.ts'
 import { findPartialRestore } from './partial-restore.ts'

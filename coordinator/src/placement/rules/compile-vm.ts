@@ -2,12 +2,12 @@
  * Converts a VM's placement requirements to the scheduler's input: masks of allowed nodes, and
  * resource amounts.
  */
-import type { GuaranteeMode, VirtualMachineDemand } from '@keelson/shared/model'
 import {
+  type GuaranteeMode,
   needsLocalReplica,
-  replicationAddressProblem,
-  replicationProfileOf,
-} from '../../state/index.ts'
+  type VirtualMachineDemand,
+} from '@keelson/shared/model'
+import { replicationAddressProblem, replicationProfileOf } from '../../state/index.ts'
 import type { NumaRequest, VmRequest } from '../fleet/index.ts'
 import { guaranteedLabels } from '../policy/index.ts'
 import type { PlacementSubject } from '../types.ts'

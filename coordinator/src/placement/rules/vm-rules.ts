@@ -1,12 +1,12 @@
 /** Node filters for VMs, other than affinity and countable resources. */
-import type { ComputeDemand, ConfidentialMode, VirtualMachineDemand } from '@keelson/shared/model'
-import { addressBitsFor } from '@keelson/shared/node-items'
 import {
+  type ComputeDemand,
+  type ConfidentialMode,
   needsLocalReplica,
-  poolId,
-  replicationAddressProblem,
-  replicationProfileOf,
-} from '../../state/index.ts'
+  type VirtualMachineDemand,
+} from '@keelson/shared/model'
+import { addressBitsFor } from '@keelson/shared/node-items'
+import { poolId, replicationAddressProblem, replicationProfileOf } from '../../state/index.ts'
 import type { FleetView, Rule } from '../view/index.ts'
 import type { PlacedAffinitySubject } from './affinity.ts'
 import { assignmentsOn, iommuObstacle } from './assignments.ts'

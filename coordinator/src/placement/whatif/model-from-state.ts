@@ -1,8 +1,14 @@
 /** Builds the cluster model for simulations from the stored records. */
-import type { Flavor, Node, PlacementPolicy, VirtualMachine, Volume } from '@keelson/shared/model'
+import {
+  type Flavor,
+  type Node,
+  needsLocalReplica,
+  type PlacementPolicy,
+  type VirtualMachine,
+  type Volume,
+} from '@keelson/shared/model'
 import {
   engineOf,
-  needsLocalReplica,
   policyId,
   poolId,
   quorumModeOf,

@@ -1,6 +1,6 @@
 /** Labels Kubernetes nodes with the replicated volumes that they can attach. */
 import {
-  needsLocalReplica,
+  canBeClient,
   REACH_PREFIX,
   reachLabelsOfNode,
   refusesClients,
@@ -46,7 +46,7 @@ export function createVolumeReachController(world: ControllerContext): Controlle
 
       const host = cluster.nodes.all().get(nodes.hostOf(name))
       const hasOldPeers = oldPeers.size > 0
-      if (hasOldPeers || needsLocalReplica(host)) limited.add(name)
+      if (hasOldPeers || !canBeClient(host)) limited.add(name)
 
       const volumes = cluster.volumes.all().values()
       const wanted = new Set(reachLabelsOfNode(host, volumes, cluster.nodes.all(), hasOldPeers))

@@ -2,7 +2,8 @@
  * Default replication settings and DRBD connection helpers. States use DRBD's names, such as
  * `UpToDate`.
  */
-import type { PeerState, ReplicationSettings } from '../../gen/model/index.ts'
+import type { NodeReplication, PeerState, ReplicationSettings } from '../../gen/model/index.ts'
+import { isLocalOnlyAddress } from '../server-address.ts'
 
 /** What holds until an operator says otherwise. */
 export const DEFAULT_REPLICATION_SETTINGS: ReplicationSettings = {
@@ -33,4 +34,26 @@ export function supportsDisklessClients(moduleVersion: string): boolean {
   const [major = 0, minor = 0, patch = 0] = moduleVersion.split(/\D/).map(Number)
   if (major !== 9) return major > 9
   return minor > 3 || (minor === 3 && patch >= 3) || (minor === 2 && patch >= 19)
+}
+
+/** A node in its stored form or its API form. */
+interface ReplicatingNode {
+  readonly status?:
+    | {
+        readonly replication?: NodeReplication | undefined
+        readonly simulated?: boolean | undefined
+      }
+    | undefined
+}
+
+/** Whether the node's DRBD can attach only volumes that have a replica there. */
+export function needsLocalReplica(node: ReplicatingNode | undefined): boolean {
+  const drbd = node?.status?.replication
+  return drbd !== undefined && !(drbd.quorum && supportsDisklessClients(drbd.moduleVersion))
+}
+
+/** Whether no peer can connect to the node's DRBD. Simulated nodes share a host. */
+export function isUnreachableByPeers(node: ReplicatingNode | undefined): boolean {
+  const { replication, simulated } = node?.status ?? {}
+  return replication !== undefined && !simulated && isLocalOnlyAddress(replication.address)
 }

@@ -5,11 +5,15 @@
  */
 
 import { KeelsonError } from '@keelson/shared/errors'
-import type { Operation, VirtualMachine, Volume } from '@keelson/shared/model'
+import {
+  needsLocalReplica,
+  type Operation,
+  type VirtualMachine,
+  type Volume,
+} from '@keelson/shared/model'
 import { findConflict, recordProgress } from '../../../operations/index.ts'
 import {
   type Draft,
-  needsLocalReplica,
   type ReservedSpace,
   replicationProfileOf,
   reservedSpaceOf,

@@ -1,12 +1,7 @@
 /** Tells the creator of a VM that a drain of its node would have to restart it. */
-import type { VirtualMachine, Volume } from '@keelson/shared/model'
+import { needsLocalReplica, type VirtualMachine, type Volume } from '@keelson/shared/model'
 import { demandOfVm, fleetView, staticVmRules } from '../../../placement/index.ts'
-import {
-  type Draft,
-  engineOf,
-  needsLocalReplica,
-  replicationProfileOf,
-} from '../../../state/index.ts'
+import { type Draft, engineOf, replicationProfileOf } from '../../../state/index.ts'
 import { isReplicated } from '../../storage/volume/attach.ts'
 import { isRunByAgent } from './agent-engine.ts'
 import { whyNotLiveMigratable, whyNotMigratableTo } from './migratability.ts'
