@@ -56,3 +56,11 @@ it('"floating-ip list" with -o name or -o json omits floating IPs that are defin
   expect(await cluster.ok('floating-ip list -o name')).toBe('')
   expect(JSON.parse(await cluster.ok('floating-ip list -o json')).floatingIps).toEqual([])
 })
+
+it('releases a routed prefix if a manifest unsets its source', async () => {
+  await cluster.ok('apply', MANIFEST.replace('name: web', 'name: spare'))
+  expect(await subnetsOf('spare')).toHaveLength(2)
+
+  await cluster.ok('apply', 'network: { meta: { name: spare }, spec: { ipv6From: null } }')
+  expect(await subnetsOf('spare')).toEqual(['10.3.0.0/24'])
+})

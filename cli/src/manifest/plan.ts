@@ -2,6 +2,7 @@
 import { type ObjectMeta, ResourceServiceService } from '@keelson/shared/api'
 import { contractOf } from '@keelson/shared/contract'
 import { type Code, KeelsonError } from '@keelson/shared/errors'
+import { CLEARED_BY_EMPTY, CREATE_ONLY } from '@keelson/shared/model'
 import { usageError } from '../errors/index.ts'
 import type { AnyResource, Values } from '../resource/index.ts'
 import type { Session } from '../verb/index.ts'
@@ -128,19 +129,19 @@ export function localSubject(subject: string): string {
 }
 
 /** A spec without the fields that manifests ignore. */
-export function desiredPart({ manifest }: AnyResource, spec: Values = {}): Values {
-  const ignored = manifest?.ignores?.(spec) ?? []
+export function desiredPart({ manifest, resource }: AnyResource, spec: Values = {}): Values {
+  const ignored = [...(CREATE_ONLY[resource] ?? []), ...(manifest?.ignores?.(spec) ?? [])]
   return Object.fromEntries(Object.entries(spec).filter(([field]) => !ignored.includes(field)))
 }
 
 /** The spec for an update, which has to say explicitly that some stored fields are removed. */
 export function withRemovals(
-  { manifest }: AnyResource,
+  { resource }: AnyResource,
   stored: Values = {},
   spec: Values = {},
 ): Values {
-  const removals = Object.entries(manifest?.removals ?? {}).filter(([field]) => field in stored)
-  return { ...Object.fromEntries(removals), ...spec }
+  const texts = (CLEARED_BY_EMPTY[resource] ?? []).filter((field) => field in stored)
+  return { ...Object.fromEntries(texts.map((field) => [field, ''])), ...spec }
 }
 
 function specOver(base: unknown, definition: AnyResource, { spec }: Manifest): Values {

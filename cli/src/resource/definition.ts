@@ -106,8 +106,6 @@ export interface ManifestHandling {
   current?(session: Session, items: readonly object[]): Promise<readonly object[]>
   /** Fields that the API requires and a manifest may leave out. */
   readonly defaults?: Values
-  /** Fields that an update keeps if it omits them, each with the value that removes it. */
-  readonly removals?: Values
   /** A warning about what creating one from this spec does not reproduce. */
   caveat?(spec: Values): string | undefined
   /** Whether the coordinator manages the resource of that name; manifests skip it. */

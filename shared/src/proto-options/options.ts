@@ -17,6 +17,9 @@ export interface FieldOptions {
   readonly references: string
   readonly weakReference: boolean
   readonly immutable: boolean
+  readonly keptIfOmitted: boolean
+  readonly clearedByEmpty: boolean
+  readonly createOnly: boolean
 }
 
 /** The options of a field. */
@@ -33,6 +36,9 @@ export function optionsOf(field: DescField): FieldOptions {
     references: String(read('references') ?? ''),
     weakReference: Boolean(read('weak_reference')),
     immutable: Boolean(read('immutable')),
+    keptIfOmitted: Boolean(read('kept_if_omitted')),
+    clearedByEmpty: Boolean(read('cleared_by_empty')),
+    createOnly: Boolean(read('create_only')),
   }
 }
 
@@ -40,6 +46,17 @@ export function optionsOf(field: DescField): FieldOptions {
 export function nounOf(message: DescMessage): string {
   const option = findOption(message.file, 'noun')
   return option ? String(getOption(message, option)) : ''
+}
+
+/** The fields that `open_to_tenants` lists. Throws for a name that the message does not have. */
+export function fieldsOpenToTenants(message: DescMessage): DescField[] {
+  const option = findOption(message.file, 'open_to_tenants')
+  const names = option ? String(getOption(message, option)).match(/\S+/g) : null
+  return (names ?? []).map((name) => {
+    const field = message.fields.find((one) => one.name === name)
+    if (!field) throw new Error(`open_to_tenants: ${message.name} has no field ${name}`)
+    return field
+  })
 }
 
 function findOption({ dependencies }: DescFile, name: string): DescExtension | undefined {

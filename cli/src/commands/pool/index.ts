@@ -47,8 +47,7 @@ export const pool = defineNoun(
       isGone: ({ lost }) => lost === true,
     },
     wait: waitForPool,
-    // A file neither destroys what is on disks nor closes a pool.
-    manifest: { ignores: () => ['wipe', 'cordoned'] },
+    manifest: {},
   },
   [
     create,

@@ -66,7 +66,6 @@ export const vm = defineNoun(
     states: VM_STATES,
     manifest: {
       spec: 'completed',
-      removals: { displayName: '', description: '' },
       makes: volumesMade,
       create: createFromManifest,
       exported: exportedSpec,

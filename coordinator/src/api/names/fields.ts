@@ -10,7 +10,7 @@ import { DECLARED_FIELDS, type FieldTable, type Message, mergeFields } from '../
 /** A name of one kind, or a subject such as "vm/web". */
 export type NameUse = Reference | 'subject'
 
-type Declaration = NameUse | 'plain' | ((message: Message) => Reference | undefined)
+type Declaration = NameUse | ((message: Message) => Reference | undefined)
 
 const VOLUME = ref('see', 'volume')
 const VM = ref('see', 'virtualMachine')
@@ -58,8 +58,7 @@ export const RESOURCE_NAMES: ReadonlyMap<string, Reference> = new Map(
 /** What a field of this message names, if anything. */
 export function findNameUse(field: DescField, message: Message): NameUse | undefined {
   const declared = NAME_FIELDS[field.parent.name]?.[field.localName]
-  if (typeof declared === 'function') return declared(message)
-  return declared === 'plain' ? undefined : declared
+  return typeof declared === 'function' ? declared(message) : declared
 }
 
 const RELEVANT = new Map<DescMessage, readonly DescField[]>()
@@ -79,7 +78,7 @@ export function hasNames(type: DescMessage): boolean {
 }
 
 function isDeclared({ localName, parent }: DescField): boolean {
-  return (NAME_FIELDS[parent.name]?.[localName] ?? 'plain') !== 'plain'
+  return NAME_FIELDS[parent.name]?.[localName] !== undefined
 }
 
 function relevantFields(type: DescMessage): readonly DescField[] {

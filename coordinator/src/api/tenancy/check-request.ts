@@ -1,6 +1,6 @@
 /** Applies the field rules to a tenant's request. A text field without a rule is denied. */
 import { type DescField, type DescMessage, ScalarType, typeOf } from '@keelson/shared/fields'
-import { sameData } from '@keelson/shared/model'
+import { OPEN_TO_TENANTS, sameData } from '@keelson/shared/model'
 import { FIELD_RULES, type FieldRules, PLAIN_FIELDS, STORED_SPECS } from './field-rules.ts'
 import { administratorOnly, type Field, type FieldRule, type Message, plain } from './references.ts'
 import type { TenantScope } from './scope.ts'
@@ -64,6 +64,7 @@ function requestType(method: string): DescMessage {
 function ruleFor(field: DescField, rules: FieldRules): FieldRule | 'nested' | undefined {
   const rule = rules[field.parent.name]?.[field.localName]
   if (rule) return rule
+  if (OPEN_TO_TENANTS[field.parent.name]?.includes(field.localName)) return plain
   if (field.parent.name.endsWith('Request') && PLAIN_FIELDS.has(field.localName)) return plain
   if (field.fieldKind === 'map' || field.scalar === ScalarType.STRING) return undefined
   return field.message ? 'nested' : plain

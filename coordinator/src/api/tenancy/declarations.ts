@@ -68,7 +68,7 @@ export function mergeFields<T>(...tables: readonly FieldTable<T>[]): FieldTable<
   return merged
 }
 
-type Declarations = FieldTable<Reference | 'plain'>
+type Declarations = FieldTable<Reference>
 
 /** Maps each field of a table, and drops those that become undefined. */
 export function mapFields<T, U>(
@@ -97,9 +97,7 @@ function accessOf(owned: OwnedKind): Declarations[] {
     .filter(({ method }) => hasField(method, 'name'))
     .map(({ method, name }) => ({ [`${method}Request`]: { name } }))
 
-  const others = mapFields(owned.fields, (access, message, field): Reference | 'plain' => {
-    if (access === 'plain') return access
-
+  const others = mapFields(owned.fields, (access, message, field): Reference => {
     const kind = REFERENCED_KINDS[message]?.[field]
     assert(kind !== undefined, `${message}.${field} must reference a tenant-owned resource type`)
     return { access, kind }
@@ -114,7 +112,7 @@ export const DECLARED_ACCESS: Declarations = mergeFields(
 )
 
 /** The same with all other references to tenant-owned kinds, such as those in responses. */
-export const DECLARED_FIELDS: Declarations = mergeFields<Reference | 'plain'>(
+export const DECLARED_FIELDS: Declarations = mergeFields(
   mapFields(REFERENCED_KINDS, (kind): Reference => ({ access: 'see', kind })),
   DECLARED_ACCESS,
 )

@@ -8,7 +8,7 @@ import { RULES } from './rules.ts'
 const METHODS = Object.keys(RULES).filter((method) => typeof RULES[method] === 'object')
 
 it('every request field that can hold a resource name has a tenant access rule', () => {
-  expect(fieldsWithoutRule(METHODS), 'fields to add to field-rules.ts').toEqual([])
+  expect(fieldsWithoutRule(METHODS), 'add to open_to_tenants or field-rules.ts').toEqual([])
 })
 
 it('every tenant access rule refers to a field that exists in the API', () => {

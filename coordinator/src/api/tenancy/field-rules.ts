@@ -1,7 +1,7 @@
 /**
  * Defines what a tenant may put in each request field that can hold a name. Tenant-owned resource
- * types declare their references and plain fields in `tenancy`; this file adds privileged fields
- * and the other services. A text field without a rule is denied, and a test names it.
+ * types declare their references in `tenancy`; this file adds privileged fields and the other
+ * services. A text field without a rule or `open_to_tenants` is denied, and a test names it.
  */
 
 import {
@@ -37,7 +37,6 @@ import {
   type FieldRule,
   ifSet,
   ownTenant,
-  plain,
   reserved,
   see,
 } from './references.ts'
@@ -96,19 +95,14 @@ const STORAGE: FieldRules = {
 }
 
 const PLACEMENT: FieldRules = {
-  // A node selector can only narrow the nodes that the tenant may use.
-  PlacementRules: { nodeSelector: plain, nodes: node, excludedNodes: node, tolerations: node },
+  PlacementRules: { nodes: node, excludedNodes: node, tolerations: node },
   AffinityRule: {
     names: affinityNames,
     labelSelector: reserved(
       "cannot select by label, which would match other tenants' objects",
       'name the objects, or use a placement group',
     ),
-    failureDomain: plain,
   },
-  // Group names are scoped to the tenant.
-  GroupRule: { name: plain, failureDomain: plain },
-  ReplicaRule: { failureDomain: plain },
 }
 
 const VMS: FieldRules = {
@@ -140,7 +134,7 @@ const APP = { kind: see, namespace: checkedByMethod, name: see }
 const APPS: FieldRules = {
   GetAppKindRequest: { kind: see },
   GetAppRequest: APP,
-  ApplyAppRequest: { ...APP, spec: plain },
+  ApplyAppRequest: APP,
   DeleteAppRequest: APP,
   GetAppSecretRequest: { ...APP, secret: see },
 }
@@ -151,33 +145,21 @@ const TENANTS: FieldRules = {
   DeleteTenantRequest: { name: checkedByMethod },
   GetTenantRequest: { name: see },
   ListTenantsRequest: { ancestor: see },
-  ListTenantUsageRequest: { tenant: checkedByMethod, fromDay: plain, toDay: plain },
-  TenantSpec: {
-    parent: ownTenant,
-    nodeSelector: plain,
-    allowedStorageClasses: see,
-    maxPriority: priority,
-  },
-  TenantResources: { classStorageBytes: see, devices: see, extended: plain },
+  ListTenantUsageRequest: { tenant: checkedByMethod },
+  TenantSpec: { parent: ownTenant, allowedStorageClasses: see, maxPriority: priority },
+  TenantResources: { classStorageBytes: see, devices: see },
 }
 
 const ANY_KIND: FieldRules = {
-  UpdateLabelsRequest: { kind: plain, name: labelledObject },
-  GetResourceReadingsRequest: { kind: plain, name: see },
-  // The spec is only normalised; no reference in it is resolved.
-  CheckSpecRequest: { kind: plain, name: see, spec: plain },
+  UpdateLabelsRequest: { name: labelledObject },
+  GetResourceReadingsRequest: { name: see },
+  CheckSpecRequest: { name: see },
   // Each call passes the rules of its own method.
   CheckChangesRequest: { calls: checkedByMethod },
   GetOperationRequest: { name: see },
   ListOperationsRequest: { subject: see },
   WatchOperationsRequest: { name: see },
-  ListAuditEntriesRequest: {
-    actor: plain,
-    address: plain,
-    method: plain,
-    target: see,
-    tenant: see,
-  },
+  ListAuditEntriesRequest: { target: see, tenant: see },
   ListEventsRequest: { subject: see, subjects: see },
   WatchEventsRequest: { subject: see, subjects: see },
 }

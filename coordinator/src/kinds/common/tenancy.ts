@@ -28,12 +28,9 @@ export interface Reference {
   readonly access: 'new' | 'own' | 'use' | 'see' | 'filter'
 }
 
-/**
- * Access to request fields, by message name and field name. A `plain` field needs no check. Any
- * other must have the `references` option.
- */
+/** Access to request fields that have the `references` option, by message name and field name. */
 export type FieldDeclarations = Readonly<
-  Record<string, Readonly<Record<string, Reference['access'] | 'plain'>>>
+  Record<string, Readonly<Record<string, Reference['access']>>>
 >
 
 /**
@@ -46,8 +43,8 @@ export interface Tenancy {
   /** Methods besides the standard ones. */
   readonly methods?: Readonly<Record<string, MethodAccess>>
   /**
-   * Text fields besides `name` and `tenant` of the standard requests. Tenants cannot set a text
-   * field that is neither declared here nor has a rule in `api/tenancy/field-rules.ts`.
+   * References besides `name` and `tenant` of the standard requests. Tenants can set another text
+   * field only if it is `open_to_tenants`, or has a rule in `api/tenancy/field-rules.ts`.
    */
   readonly fields: FieldDeclarations
   /** The owner, if `meta.tenant` can lack it. */

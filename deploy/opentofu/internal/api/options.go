@@ -25,6 +25,22 @@ func IsWeakReference(field Field) bool {
 	return option(field, "weak_reference").Bool()
 }
 
+// IsSticky reports whether a configuration that omits a field keeps its stored value.
+func IsSticky(field Field) bool {
+	isKept := option(field, "kept_if_omitted").Bool() && !IsClearedByEmpty(field)
+	return isKept || option(field, "sticky").Bool() || option(field.Parent(), "all_sticky").Bool()
+}
+
+// IsClearedByEmpty reports whether removing a text takes an empty one.
+func IsClearedByEmpty(field Field) bool {
+	return option(field, "cleared_by_empty").Bool()
+}
+
+// IsCreateOnly reports whether a field is sent at creation, and never compared.
+func IsCreateOnly(field Field) bool {
+	return option(field, "create_only").Bool()
+}
+
 // option returns the zero value for an option that is not set.
 func option(declaration protoreflect.Descriptor, name protoreflect.Name) protoreflect.Value {
 	extension, err := extensions.FindExtensionByName(protoPackage.Append(name))

@@ -59,11 +59,12 @@ func stickyValue(field api.Field, written, stored any) any {
 	isOmitted := written == nil || written == json.Number("0") || written == "0" ||
 		(written == "" && api.IsImmutable(field))
 	switch {
-	case createOnly.of(field), isOmitted && sticky.of(field):
+	case api.IsCreateOnly(field), isOmitted && api.IsSticky(field):
 		return stored
-	case written == nil && emptyByDefault.of(field):
+	// The API requires a quota, which may be empty.
+	case written == nil && field.FullName() == "keelson.v1.TenantSpec.quota":
 		return api.Object{}
-	case written == nil && stored != nil && clearedByEmpty.of(field):
+	case written == nil && stored != nil && api.IsClearedByEmpty(field):
 		return ""
 	case written == nil || !api.IsObject(field):
 		return written
@@ -93,7 +94,7 @@ func withDrift(fields []api.Field, written, wanted, stored api.Object) api.Objec
 
 func driftedValue(field api.Field, written, wanted, stored any) any {
 	switch {
-	case same(wanted, stored), createOnly.of(field):
+	case same(wanted, stored), api.IsCreateOnly(field):
 		return written
 	case wanted == nil || stored == nil || !api.IsObject(field):
 		return stored
@@ -146,7 +147,7 @@ func (v versions) changedPaths(fields []api.Field) (paths []string) {
 	for _, field := range fields {
 		name := field.TextName()
 		isDropped := hasWeakReference(field) && !same(v.stored[name], v.wanted[name])
-		if !(v.isChanged(name) || isDropped) || createOnly.of(field) {
+		if !(v.isChanged(name) || isDropped) || api.IsCreateOnly(field) {
 			continue
 		}
 		nested := v.field(name)

@@ -6,16 +6,6 @@ import (
 	"keelson.io/terraform-provider-keelson/internal/api"
 )
 
-func TestTraitsNameExistingFields(t *testing.T) {
-	for message, fields := range traits {
-		for name := range fields {
-			if api.FieldOf(api.Message(message), name) == nil && name != "*" {
-				t.Errorf("%s has no field %s", message, name)
-			}
-		}
-	}
-}
-
 func TestEverySpecFieldIsUpdatableOrImmutable(t *testing.T) {
 	for _, k := range kinds {
 		for _, field := range k.specFields() {
@@ -24,7 +14,7 @@ func TestEverySpecFieldIsUpdatableOrImmutable(t *testing.T) {
 				changed := api.Object{field.TextName(): true}
 				isUpdatable = len(k.update(edit{versions: versions{config: changed, wanted: changed}})) > 0
 			}
-			if !isUpdatable && !api.IsImmutable(field) && !createOnly.of(field) {
+			if !isUpdatable && !api.IsImmutable(field) && !api.IsCreateOnly(field) {
 				t.Errorf("no method changes %s", field.FullName())
 			}
 		}

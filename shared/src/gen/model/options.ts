@@ -282,3 +282,69 @@ export const IMMUTABLE_FIELDS = {
   VmSnapshotSpec: ["virtualMachine"],
   VolumeSpec: ["storageClass","pool","replicas","nodes","sourceSnapshot","rules","replicaRules","tieBreakerMode","image","encrypted"],
 } as const
+
+/** The paths in a resource's spec that have this option. */
+export const KEPT_IF_OMITTED: Readonly<Record<string, readonly string[]>> = {
+  VirtualMachine: ["disks.sectorSizeBytes","cloudInit.installGuestAgent","deletionProtection","displayName","description","smbiosUuid"],
+} as const
+
+/** The paths in a resource's spec that have this option. */
+export const CLEARED_BY_EMPTY: Readonly<Record<string, readonly string[]>> = {
+  Network: ["ipv6From"],
+  VirtualMachine: ["displayName","description"],
+} as const
+
+/** The paths in a resource's spec that have this option. */
+export const CREATE_ONLY: Readonly<Record<string, readonly string[]>> = {
+  StoragePool: ["wipe","cordoned"],
+} as const
+
+/** The text fields that tenants may set without a check. */
+export const OPEN_TO_TENANTS: Readonly<Record<string, readonly string[]>> = {
+  AffinityRule: ["failureDomain"],
+  ApplyAppRequest: ["spec"],
+  CheckSpecRequest: ["kind","spec"],
+  CloudInit: ["sshKeys","userData","loginUser"],
+  ComputeDemand: ["cpuModel","cpuFeatures","architecture"],
+  CreateBackupRequest: ["target"],
+  CreateSnapshotGroupRequest: ["name"],
+  DeviceDemand: ["resource","pciId"],
+  DhcpOptions: ["dnsServers","searchDomains","ntpServers"],
+  FloatingAddress: ["address"],
+  FloatingIpSpec: ["address"],
+  GetResourceReadingsRequest: ["kind"],
+  GroupRule: ["name","failureDomain"],
+  ImageSpec: ["catalog","sha256","sha512"],
+  ImportProgress: ["disk","checksum"],
+  ListAuditEntriesRequest: ["actor","address","method"],
+  ListTenantUsageRequest: ["fromDay","toDay"],
+  LoadBalancerSpec: ["address","machineSelector"],
+  NetworkSpec: ["domain"],
+  PlacementRules: ["nodeSelector"],
+  RecordImportProgressRequest: ["session"],
+  ReinstallVirtualMachineRequest: ["sshKeys","userData","loginUser","requestId"],
+  ReplicaRule: ["failureDomain"],
+  RescueVirtualMachineRequest: ["sshKeys","userData","loginUser"],
+  ResetVirtualMachinePasswordRequest: ["user","password"],
+  RestoreBackupRequest: ["name","disk"],
+  RollbackSnapshotRequest: ["requestId"],
+  RollbackVirtualMachineRequest: ["requestId"],
+  Route: ["destination","nextHop"],
+  RouterSpec: ["peers"],
+  ScheduleSpec: ["cron","timeZone","selector","sourceTenants","target"],
+  SecurityGroupSpec: ["machineSelector"],
+  SecurityRule: ["cidrs"],
+  SshKeySpec: ["publicKey"],
+  StaticRoute: ["destination"],
+  Subnet: ["cidr","gateway","excludedRanges"],
+  TenantResources: ["extended"],
+  TenantSpec: ["nodeSelector"],
+  UpdateLabelsRequest: ["kind"],
+  UploadImageFileRequest: ["sha256","uploadId"],
+  VirtualMachineDisk: ["name"],
+  VirtualMachineInterface: ["name","ipAddresses"],
+  VirtualMachineSpec: ["smbiosUuid","displayName","description"],
+  VolumeSpec: ["storageClass"],
+  WriteConsoleRequest: ["console"],
+  WriteImportChunkRequest: ["session","disk"],
+} as const

@@ -20,12 +20,8 @@ export const backups = defineResource({
 export const tenancy: Tenancy = {
   methods: { CreateBackup: 'change', RestoreBackup: 'change', VerifyBackup: 'change' },
   fields: {
-    CreateBackupRequest: {
-      target: 'plain',
-      volume: 'own',
-      virtualMachine: 'own',
-    },
-    RestoreBackupRequest: { backup: 'own', name: 'plain', disk: 'plain' },
+    CreateBackupRequest: { volume: 'own', virtualMachine: 'own' },
+    RestoreBackupRequest: { backup: 'own' },
     VerifyBackupRequest: { name: 'own' },
   },
 }

@@ -46,14 +46,6 @@ export const schedule = defineKind({
     methods: { RunSchedule: 'change', ListBackupCoverage: 'read' },
     fields: {
       RunScheduleRequest: { name: 'own' },
-      // The selector and tenants only narrow the owner's objects, and all tenants share targets.
-      ScheduleSpec: {
-        cron: 'plain',
-        timeZone: 'plain',
-        selector: 'plain',
-        sourceTenants: 'plain',
-        target: 'plain',
-      },
     },
   },
   decisions: {

@@ -22,11 +22,7 @@ export const floatingIp = defineKind({
   resource: floatingIps,
   tenancy: {
     fields: {
-      FloatingIpSpec: {
-        network: 'use',
-        address: 'plain',
-        virtualMachine: 'own',
-      },
+      FloatingIpSpec: { network: 'use', virtualMachine: 'own' },
     },
   },
   decisions: {

@@ -4,11 +4,6 @@ import type { Tenancy } from '../../common/tenancy.ts'
 /** Tenant access to load balancers. A selector matches only VMs of the same owner. */
 export const tenancy: Tenancy = {
   fields: {
-    LoadBalancerSpec: {
-      router: 'own',
-      network: 'own',
-      address: 'plain',
-      machineSelector: 'plain',
-    },
+    LoadBalancerSpec: { router: 'own', network: 'own' },
   },
 }

@@ -14,9 +14,6 @@ export const tenancy: Tenancy = {
     TracePacketsRequest: { from: 'see', to: 'see' },
     VirtualMachineDemand: { networks: 'use' },
     NetworkReservation: { network: 'use' },
-    NetworkSpec: { domain: 'plain', ipv6From: 'use' },
-    Subnet: { cidr: 'plain', gateway: 'plain', excludedRanges: 'plain' },
-    DhcpOptions: { dnsServers: 'plain', searchDomains: 'plain', ntpServers: 'plain' },
-    Route: { destination: 'plain', nextHop: 'plain' },
+    NetworkSpec: { ipv6From: 'use' },
   },
 }

@@ -4,7 +4,6 @@ import type { Tenancy } from '../../common/tenancy.ts'
 /** Tenant access to security groups. Selectors and rules match only objects of the same owner. */
 export const tenancy: Tenancy = {
   fields: {
-    SecurityGroupSpec: { machineSelector: 'plain' },
-    SecurityRule: { cidrs: 'plain', groups: 'see' },
+    SecurityRule: { groups: 'see' },
   },
 }

@@ -10,8 +10,6 @@ export const tenancy: Tenancy = {
   isSharedWith: (_, image: Image) => isSharedImage(image),
   methods: { UploadImageFile: 'create' },
   fields: {
-    // A checksum is looked up only among the uploads of the image's owner.
-    ImageSpec: { catalog: 'plain', sha256: 'plain', sha512: 'plain', volume: 'own' },
-    UploadImageFileRequest: { sha256: 'plain', uploadId: 'plain' },
+    ImageSpec: { volume: 'own' },
   },
 }

@@ -19,9 +19,9 @@ export const tenancy: Tenancy = {
   },
   fields: {
     CreateSnapshotRequest: { volume: 'own' },
-    CreateSnapshotGroupRequest: { name: 'plain', volumes: 'own' },
+    CreateSnapshotGroupRequest: { volumes: 'own' },
     RestoreSnapshotRequest: { snapshot: 'own', volume: 'new' },
-    RollbackSnapshotRequest: { snapshot: 'own', requestId: 'plain' },
+    RollbackSnapshotRequest: { snapshot: 'own' },
     ListSnapshotsRequest: { volume: 'see' },
   },
 }

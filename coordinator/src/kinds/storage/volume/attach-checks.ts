@@ -1,9 +1,14 @@
 /** Checks whether a node can attach a replicated volume, with a local or a diskless replica. */
 import { KeelsonError } from '@keelson/shared/errors'
-import { type Attachment, isDiskful, type Replica, type Volume } from '@keelson/shared/model'
+import {
+  type Attachment,
+  isDiskful,
+  needsLocalReplica,
+  type Replica,
+  type Volume,
+} from '@keelson/shared/model'
 import {
   type Draft,
-  needsLocalReplica,
   needsQuorum,
   parkedNode,
   replicationAddressProblem,

@@ -33,11 +33,6 @@ export const tenancy: Tenancy = {
     ResolveSplitBrainRequest: { volume: 'own' },
     UpdateResyncRequest: { volume: 'own' },
     ExplainVolumeRequest: { name: 'see' },
-    // Allowed classes are enforced with the quotas, for every caller.
-    VolumeSpec: {
-      storageClass: 'plain',
-      image: 'use',
-      sourceSnapshot: 'own',
-    },
+    VolumeSpec: { image: 'use', sourceSnapshot: 'own' },
   },
 }

@@ -1,6 +1,7 @@
 import type { Subnet } from '@keelson/shared/model'
 import { expect, it } from 'vitest'
 import { createPopulatedWorld, vmSpec } from '../../../testing/index.ts'
+import { completeVmSpec } from '../vm/spec-defaults.ts'
 import { buildCloudInitSeed } from './seed.ts'
 
 const subnet = (cidr: string, gateway: string, dhcp?: Subnet['dhcp']): Subnet => ({
@@ -116,7 +117,7 @@ it.each([{}, { installGuestAgent: false }, { installGuestAgent: true }])(
     })
     run('UpdateVirtualMachine', 'web', {
       name: 'web',
-      spec: specWith({}),
+      spec: completeVmSpec(state, 'web', specWith({})),
       setLabels: {},
       removeLabels: [],
       expectedResourceVersion: 0,

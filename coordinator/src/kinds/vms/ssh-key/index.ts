@@ -42,7 +42,7 @@ const sshKeys = defineResource({
 
 export const sshKey = defineKind({
   resource: sshKeys,
-  tenancy: { fields: { SshKeySpec: { publicKey: 'plain' } } },
+  tenancy: { fields: {} },
   decisions: {
     CreateSshKey: decideCreateSshKey,
     UpdateSshKey: decideUpdateSshKey,

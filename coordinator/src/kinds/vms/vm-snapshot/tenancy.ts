@@ -12,12 +12,7 @@ export const tenancy: Tenancy = {
   fields: {
     CreateVmSnapshotRequest: { virtualMachine: 'own' },
     ListVmSnapshotsRequest: { virtualMachine: 'see' },
-    RollbackVirtualMachineRequest: {
-      requestId: 'plain',
-      name: 'own',
-      backup: 'own',
-      snapshot: 'own',
-    },
+    RollbackVirtualMachineRequest: { name: 'own', backup: 'own', snapshot: 'own' },
     CloneVirtualMachineRequest: {
       virtualMachine: 'own',
       snapshot: 'own',

@@ -1,4 +1,4 @@
-/** Validates and completes the display name and description of a VM. */
+/** Validates the display name and description of a VM. */
 import type { VirtualMachineSpec } from '@keelson/shared/model'
 import { refuseField } from '../../common/rules.ts'
 
@@ -11,21 +11,4 @@ export function checkDescription({ description = '', displayName = '' }: Virtual
   if (/(?![\t\r\n])\p{Cc}/u.test(description)) {
     refuseField('spec.description', 'must not contain control characters')
   }
-}
-
-/**
- * The requested spec, with an omitted display name or description taken from the stored spec,
- * because older clients omit both in every update. An empty string removes the field.
- */
-export function withDescription(
-  requested: VirtualMachineSpec,
-  stored: VirtualMachineSpec | undefined,
-): VirtualMachineSpec {
-  const {
-    description = stored?.description,
-    displayName = stored?.displayName,
-    ...spec
-  } = requested
-
-  return { ...spec, ...(displayName && { displayName }), ...(description && { description }) }
 }

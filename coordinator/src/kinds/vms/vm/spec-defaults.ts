@@ -6,14 +6,14 @@ import type {
   VolumeSpec,
 } from '@keelson/shared/model'
 import type { StateView } from '../../../state/index.ts'
+import { withKeptFields } from '../../common/kept-fields.ts'
 import { findVolume, type ResourceOrigin } from '../../common/lookup.ts'
 import { refusePrecondition } from '../../common/refuse.ts'
 import { type NewVolumeOwner, withDefaultStorage } from '../../storage/volume/default-storage.ts'
+import { volumeOf } from '../../storage/volume/writers.ts'
 import { isAgentEngine } from './agent-engine.ts'
 import { resolveCpuModel } from './cpu-model.ts'
-import { withDescription } from './description.ts'
 import { withKnownDisks, withReturningDisks } from './detached-disks.ts'
-import { withImportedHardware } from './imported-hardware.ts'
 import { LIBVIRT } from './libvirt.ts'
 import { freeVolumeName, withReinstalledNames } from './volume-names.ts'
 
@@ -38,10 +38,8 @@ export function completeVmSpec(
   const known = existing && withKnownDisks(state, existing)
   const stored = known?.spec
   let spec = existing ? withReturningDisks(state, existing, requested, omitsBus) : requested
-  spec = withDescription(spec, stored)
-  spec = withImportedHardware(spec, stored)
+  spec = withStoredFields(spec, stored)
   spec = withReinstalledNames(spec, known)
-  spec = withDeletionProtection(spec, stored)
 
   const tenant = (existing?.meta ?? origin).tenant ?? ''
   spec = withDefaultDiskStorage(state, { name, tenant }, spec, stored)
@@ -88,16 +86,38 @@ function withStoredFirmwareDisk(
 }
 
 /**
- * The requested spec, with an omitted `deletionProtection` taken from the stored spec, so that an
- * update from an older client does not turn it off. The field stays absent if it was never turned
- * on.
+ * Fills in the fields that are `kept_if_omitted`. A default value is left out unless the stored
+ * spec has the field: a client that sends the result as an update must still reset that field.
  */
-function withDeletionProtection(
-  { deletionProtection: requested, ...spec }: VirtualMachineSpec,
+function withStoredFields(
+  { deletionProtection, smbiosUuid, ...spec }: VirtualMachineSpec,
   stored: VirtualMachineSpec | undefined,
 ): VirtualMachineSpec {
-  if (!requested && stored?.deletionProtection === undefined) return spec
-  return { ...spec, deletionProtection: requested ?? stored?.deletionProtection ?? false }
+  // The sector size belongs to the data, so disks are matched by volume. The disk name is the
+  // fallback, because a request need not name a volume that was created with the VM.
+  const storedDisks = spec.disks.map((disk) =>
+    stored?.disks.find((one) =>
+      volumeOf(disk) ? volumeOf(one) === volumeOf(disk) : one.name === disk.name,
+    ),
+  )
+
+  const disks = spec.disks.map(({ sectorSizeBytes, ...disk }, index) => {
+    const isImplicit = sectorSizeBytes === 512 && !storedDisks[index]?.sectorSizeBytes
+    return sectorSizeBytes && !isImplicit ? { ...disk, sectorSizeBytes } : disk
+  })
+
+  const requested = {
+    ...spec,
+    disks,
+    ...(isExplicit(deletionProtection, stored?.deletionProtection) && { deletionProtection }),
+    ...(isExplicit(smbiosUuid, stored?.smbiosUuid) && { smbiosUuid: smbiosUuid.toLowerCase() }),
+  }
+
+  return withKeptFields('VirtualMachine', requested, { ...stored, disks: storedDisks })
+}
+
+function isExplicit<T>(requested: T | undefined, stored: T | undefined): requested is T {
+  return requested !== undefined && (Boolean(requested) || stored !== undefined)
 }
 
 /** Applies the storage defaults to each new volume, or what the `stored` spec has for its disk. */

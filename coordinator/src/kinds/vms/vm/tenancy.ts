@@ -4,14 +4,6 @@
  */
 import type { Tenancy } from '../../common/tenancy.ts'
 
-const BOOT_IMAGE = {
-  name: 'own',
-  image: 'use',
-  sshKeys: 'plain',
-  userData: 'plain',
-  loginUser: 'plain',
-} as const
-
 /** Tenant access to VMs and their consoles. */
 export const tenancy: Tenancy = {
   noun: 'VM',
@@ -43,13 +35,8 @@ export const tenancy: Tenancy = {
     PowerVirtualMachineRequest: { name: 'own' },
     ProtectVirtualMachineRequest: { name: 'own' },
     ImportVirtualMachineRequest: { name: 'new' },
-    WriteImportChunkRequest: {
-      name: 'own',
-      session: 'plain',
-      disk: 'plain',
-    },
-    RecordImportProgressRequest: { name: 'own', session: 'plain' },
-    ImportProgress: { disk: 'plain', checksum: 'plain' },
+    WriteImportChunkRequest: { name: 'own' },
+    RecordImportProgressRequest: { name: 'own' },
     MoveVirtualMachineRequest: { name: 'own' },
     ReportVirtualMachineRequest: { name: 'own' },
     ExplainVirtualMachineRequest: { name: 'see' },
@@ -58,27 +45,12 @@ export const tenancy: Tenancy = {
     OpenDisplayRequest: { virtualMachine: 'own' },
     OpenSshRequest: { virtualMachine: 'own' },
     CaptureScreenRequest: { virtualMachine: 'own' },
-    ReinstallVirtualMachineRequest: { ...BOOT_IMAGE, requestId: 'plain' },
-    RescueVirtualMachineRequest: BOOT_IMAGE,
+    ReinstallVirtualMachineRequest: { name: 'own', image: 'use' },
+    RescueVirtualMachineRequest: { name: 'own', image: 'use' },
     UnrescueVirtualMachineRequest: { name: 'own' },
-    ResetVirtualMachinePasswordRequest: {
-      name: 'own',
-      user: 'plain',
-      password: 'plain',
-    },
-    // A random id, known only to the user who opened the console.
-    WriteConsoleRequest: { console: 'plain' },
-    VirtualMachineSpec: { smbiosUuid: 'plain', displayName: 'plain', description: 'plain' },
-    ComputeDemand: { cpuModel: 'plain', cpuFeatures: 'plain', architecture: 'plain' },
-    // Placement offers only the devices that an administrator has set aside for guests.
-    DeviceDemand: { resource: 'plain', pciId: 'plain' },
-    CloudInit: { sshKeys: 'plain', userData: 'plain', loginUser: 'plain' },
+    ResetVirtualMachinePasswordRequest: { name: 'own' },
     NewVolume: { name: 'new' },
-    VirtualMachineDisk: { name: 'plain', volume: 'own' },
-    VirtualMachineInterface: {
-      name: 'plain',
-      network: 'use',
-      ipAddresses: 'plain',
-    },
+    VirtualMachineDisk: { volume: 'own' },
+    VirtualMachineInterface: { network: 'use' },
   },
 }

@@ -236,7 +236,7 @@ function changedSpec(
     usesExistingVolume(known, disk) ? disk : completeDisks(state, { ...spec, disks: [disk] }).disks,
   )
 
-  const completed = withGuestAgentChoiceKept({ ...spec, disks }, before.spec)
+  const completed = { ...spec, disks }
   const currentVolumes = new Set(before.spec.disks.map(volumeOf))
   for (const disk of completed.disks) refuseNewVolume(state, known, disk)
 
@@ -248,20 +248,6 @@ function changedSpec(
   checkAttachable(state, name, writableOrAddedDisks)
 
   return completed
-}
-
-/**
- * Copies `installGuestAgent` from the `stored` spec if the `requested` cloud-init data omits it, so
- * that an older client, which does not know the field, does not undo an opt-out.
- */
-function withGuestAgentChoiceKept(
-  requested: VirtualMachineSpec,
-  stored: VirtualMachineSpec,
-): VirtualMachineSpec {
-  const installGuestAgent = stored.cloudInit?.installGuestAgent
-  if (!requested.cloudInit || installGuestAgent === undefined) return requested
-
-  return { ...requested, cloudInit: { installGuestAgent, ...requested.cloudInit } }
 }
 
 /** Whether a disk names an existing volume, or one that was created with the VM. */
