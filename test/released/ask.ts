@@ -1,4 +1,5 @@
 /** Sends a coordinator every request of the API contract. */
+
 import * as api from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
 import {
@@ -12,6 +13,7 @@ import {
   type StreamMethod,
   type UnaryMethod,
 } from '@keelson/shared/grpc'
+import { PREVIOUS_RELEASE } from '@keelson/shared/model'
 import { createSigningRequest } from '@keelson/shared/pki'
 import { type Answer, type Answers, QUESTIONS } from './questions.ts'
 import type { Served } from './serve.ts'
@@ -112,7 +114,14 @@ async function askAsHost(served: Served, joinToken: string): Promise<Answers> {
   const host = createChannel({ servers, certificates })
   const renewed = await callUnary(host, renewCertificate, { csrPem })
   const session = await openSession(host, api.AgentServiceService.session)
-  const hello = { node, agentVersion: '0.1.0', bootId: 'b1', os: 'Linux', cpuCount: 4 }
+  const hello = {
+    node,
+    agentVersion: PREVIOUS_RELEASE.version,
+    bootId: 'b1',
+    os: 'Linux',
+    cpuCount: 4,
+  }
+
   await session.send(api.SessionRequest.fromPartial({ message: { $case: 'hello', value: hello } }))
 
   const said: Answer[] = []

@@ -1,6 +1,8 @@
 /** Serves a version's stored data in isolation, with the clock almost stopped. */
+
 import { join } from 'node:path'
 import { createLogger } from '@keelson/shared/logging'
+import { PREVIOUS_RELEASE } from '@keelson/shared/model'
 import { createAuthority, createUserToken } from '@keelson/shared/pki'
 import { type Clock, systemClock, systemRng } from '@keelson/shared/runtime'
 import { openDataDirectory, parseInvocation } from '../../coordinator/src/config/index.ts'
@@ -66,7 +68,8 @@ const RECORDS_AT_ONCE = 100
 
 /**
  * Shifts the times within a day of the newest event to now, and all times of schedules, so that
- * nothing has expired or become due since the recording.
+ * nothing has expired or become due since the recording. Agents count as upgraded, so that their
+ * nodes take new work.
  */
 async function moveToNow(store: Store, now: number): Promise<void> {
   const { records } = await readAll(store, '')
@@ -82,7 +85,9 @@ async function moveToNow(store: Store, now: number): Promise<void> {
   const operations = records.map(({ key, value }) => ({
     type: 'put' as const,
     key,
-    value: value.replaceAll(/(?<=[:[,])\d{13}(?=[\],}])/g, (time) => moved(key, time)),
+    value: value
+      .replaceAll(/(?<=[:[,])\d{13}(?=[\],}])/g, (time) => moved(key, time))
+      .replace(/(?<="agentVersion":")[\d.]+/, PREVIOUS_RELEASE.version),
   }))
 
   for (let at = 0; at < operations.length; at += RECORDS_AT_ONCE) {

@@ -169,6 +169,18 @@ it.each<[string, Partial<Hello>]>([
   },
 )
 
+it('an agent from before the upgrade window blocks enabling, and connects later only if it can encrypt', async () => {
+  const old = { agentVersion: '0.4.0', simulated: true }
+  await sayHello(old)
+  await expect(set(true)).rejects.toMatchObject({ details: [expect.stringContaining('too old')] })
+  await sayHello({ simulated: true })
+  await set(true)
+
+  await expect(sayHello({ ...old, capabilities: [] })).rejects.toThrow('too old')
+  await sayHello(old)
+  expect(cluster.state.nodes.get('n2')?.status).toMatchObject({ phase: 'Online', ...old })
+})
+
 it("keeps a node's previous replication address if the node reconnects and reports a loopback address", async () => {
   await sayHello({ replication: { ...drbdOf('n2', 9), address: '127.0.0.1' } })
   await set(true)

@@ -197,6 +197,7 @@ export function checkRules(
 const ADMISSION_ONLY_RULES: ReadonlySet<string> = new Set([
   'node-online',
   'node-schedulable',
+  'agent-version',
   'taint',
   'hardware',
   'capacity-known',

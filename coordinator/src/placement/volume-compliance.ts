@@ -33,6 +33,7 @@ export interface BrokenRule {
 const ADMISSION_ONLY_RULES: ReadonlySet<string> = new Set([
   'node-online',
   'node-schedulable',
+  'agent-version',
   'taint',
   'hardware',
   'memory-sound',

@@ -8,6 +8,7 @@ import {
   type Node,
   type Snapshot,
   type StoragePool,
+  takesNewWork,
   type VirtualMachine,
   type Volume,
 } from '@keelson/shared/model'
@@ -346,7 +347,7 @@ function promiseOf({ spec }: StoragePool, { thickBytes, thinBytes }: Sums): numb
 /** The pool and node fields that placement reads. */
 function summaryOf({ spec, status }: StoragePool, node: Node | undefined) {
   return {
-    open: node?.status.phase === 'Online' && node.spec.schedulable && status.phase === 'Ready',
+    open: node?.status.phase === 'Online' && takesNewWork(node) && status.phase === 'Ready',
     thin: isThin(spec.kind),
     totalBytes: status.totalBytes,
     freeBytes: status.freeBytes,

@@ -1,19 +1,20 @@
 /** Builds the parts of an agent's messages, with defaults for what a test leaves out. */
 
-import type {
-  Hello,
-  ObservedPool,
-  ObservedReplica,
-  ObservedSnapshot,
-  ObservedState,
-  ReplicationState,
+import {
+  type Hello,
+  type ObservedPool,
+  type ObservedReplica,
+  type ObservedSnapshot,
+  type ObservedState,
+  PREVIOUS_RELEASE,
+  type ReplicationState,
 } from '@keelson/shared/model'
 
 /** The first message of a node. */
 export function helloOf(node: string, changes: Partial<Hello> = {}): Hello {
   return {
     node,
-    agentVersion: '0.1.0',
+    agentVersion: PREVIOUS_RELEASE.version,
     ledgerGeneration: 0,
     clusterId: '',
     capabilities: ['file', 'drbd', 'kvm', 'network'],

@@ -1,4 +1,6 @@
 /** The upgrade window: this release runs together with the previous one, and with none before. */
+import type { Node } from '../gen/model/index.ts'
+import { byName } from './name-order.ts'
 
 /** Each release raises this; see RELEASING.md. Stored data of older releases still opens. */
 export const PREVIOUS_RELEASE = {
@@ -14,7 +16,12 @@ export function isOutsideUpgradeWindow(version: string): boolean {
   return version !== '' && compareVersions(version, PREVIOUS_RELEASE.version) < 0
 }
 
+/** Whether a node is neither cordoned nor runs an agent that is sent no work. */
+export function takesNewWork(node: Node | undefined): boolean {
+  return node?.spec.schedulable === true && !isOutsideUpgradeWindow(node.status.agentVersion)
+}
+
 /** Negative if `a` is the older version, and positive if it is the newer one. */
 export function compareVersions(a: string, b: string): number {
-  return a.localeCompare(b, 'en', { numeric: true })
+  return byName(a, b)
 }

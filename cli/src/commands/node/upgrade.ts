@@ -1,4 +1,5 @@
 /** `keelson node upgrade`: upgrade node agents one at a time (rolling upgrade). */
+
 import { ClusterServiceService, type Node, NodePhase } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
 import { listView } from '../../resource/index.ts'
@@ -12,6 +13,7 @@ import {
   type NamedHost,
   NODE_REPAIRS,
   type PackedAgent,
+  readStatus,
   repairNode,
   type SshLoginValues,
   type SshTarget,
@@ -31,6 +33,7 @@ import { findNode, readyVolumes, untilHealthy } from './agent-health.ts'
 import { nodeKind } from './kind.ts'
 import { addressOfNode, chosenNodes } from './targets.ts'
 import { requireExpectedNode } from './unenroll.ts'
+import { requireUpgradeWindow } from './upgrade-window.ts'
 
 const PATIENCE_MS = 300_000
 
@@ -52,6 +55,10 @@ export const upgrade = defineVerb({
   examples: ['node upgrade n1', 'node upgrade --all --dry-run', 'node upgrade --all --timeout 5m'],
   async run({ args: { nodes }, flags, session }) {
     const names = await chosenNodes(session, nodes, flags.all)
+
+    // Only the coordinators count, because this command is the remedy for an agent that is too old.
+    requireUpgradeWindow(await readStatus(session))
+
     const agent = await findAgent(session, flags.agent)
     const upgraded: Node[] = []
     for (const name of names) {

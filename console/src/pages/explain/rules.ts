@@ -5,6 +5,7 @@ import { bytes } from '../../format.ts'
 const RULES: Readonly<Record<string, string>> = {
   'node-online': 'Is online',
   'node-schedulable': 'Is schedulable',
+  'agent-version': 'Agent is supported',
   taint: 'Taints are tolerated',
   hardware: 'Hardware fits',
   'memory-sound': 'Memory is healthy',

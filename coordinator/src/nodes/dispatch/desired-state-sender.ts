@@ -4,7 +4,7 @@
  */
 
 import { AssertionError, KeelsonError } from '@keelson/shared/errors'
-import type { Snapshot } from '@keelson/shared/model'
+import { isOutsideUpgradeWindow, type Snapshot } from '@keelson/shared/model'
 import type { Clock } from '@keelson/shared/runtime'
 import type { Change, Pipeline } from '../../store/commit/index.ts'
 import { createDesiredStateCache, type DesiredStateCache } from './desired-state-cache.ts'
@@ -88,6 +88,12 @@ export function createDesiredStateSender(
 
     // What is remembered is that of the newest session.
     if (session.over || sessions.get(session.link.node) !== session) return
+
+    // An agent from before the upgrade window would ignore fields that protect data and tenants, so
+    // it keeps what it has stored. It is not disconnected, because its node would then fail over.
+    if (isOutsideUpgradeWindow(state.nodes.get(session.link.node)?.status.agentVersion ?? '')) {
+      return
+    }
 
     // Each heartbeat tries again.
     if (isWithheld(state, session, clock.now())) return

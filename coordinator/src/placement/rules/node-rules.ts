@@ -2,6 +2,7 @@
 import {
   BLOCKED,
   CONFORMANT,
+  isOutsideUpgradeWindow,
   type PlacementRules,
   parseSelector,
   SOUND_CONDITION,
@@ -68,6 +69,13 @@ export function nodeRules({ nodes }: FleetView, tolerations: readonly Toleration
       name: 'node-schedulable',
       check: (node) =>
         nodes[node]?.spec.schedulable === false ? 'node is not schedulable (cordoned)' : null,
+    },
+    {
+      name: 'agent-version',
+      check(node) {
+        const version = nodes[node]?.status.agentVersion ?? ''
+        return isOutsideUpgradeWindow(version) ? `agent ${version} must be upgraded first` : null
+      },
     },
     {
       name: 'taint',

@@ -1,8 +1,13 @@
 /**
  * Presents the cluster state with hypothetical resources added or replaced, without changing it.
  */
-import type { HardwareSection, Node, StoragePool } from '@keelson/shared/model'
-import { isThin } from '@keelson/shared/model'
+import {
+  type HardwareSection,
+  isThin,
+  type Node,
+  type StoragePool,
+  takesNewWork,
+} from '@keelson/shared/model'
 import {
   createTable,
   type PolicyHistory,
@@ -71,7 +76,7 @@ function withOverlaidNode(candidate: PoolCandidate, nodes: Overlay['nodes']): Po
 /** Whether a pool accepts new replicas: it is ready, and its node is online and schedulable. */
 function isOpen(pool: StoragePool, node: Node | undefined): boolean {
   if (pool.status.phase !== 'Ready') return false
-  return node?.status.phase === 'Online' && node.spec.schedulable
+  return node?.status.phase === 'Online' && takesNewWork(node)
 }
 
 /** The scheduler's entry for a hypothetical pool. The pool is empty, so its usage is 0. */

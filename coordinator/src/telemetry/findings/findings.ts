@@ -13,12 +13,12 @@ import { convergenceFindings } from './convergence.ts'
 import { clockFinding, storeDiskFindings } from './hosts.ts'
 import { sharedImageFinding } from './images.ts'
 import { invalidRecords } from './invalid-records.ts'
-import { isolationFindings } from './isolation.ts'
 import { kubernetesFindings } from './kubernetes.ts'
 import { clusterShutdown, overdueMaintenance } from './maintenance.ts'
 import { nobodyNotified } from './monitoring.ts'
 import { networkFindings } from './networks.ts'
 import { nodeFindings } from './nodes.ts'
+import { oldAgentFindings } from './old-agents.ts'
 import { stalledOperationFindings } from './operations.ts'
 import { recoveryFindings } from './recovery.ts'
 import { poolFindings, storageFindings } from './storage.ts'
@@ -68,7 +68,7 @@ export function findingsOf(state: StateView, around: ControlPlaneStatus): readon
     ...backupFindings(state, around.now),
     appFinding(around.unreadyApps, around.now),
     ...tenantFindings(state),
-    ...isolationFindings(state),
+    ...oldAgentFindings(state),
     sharedImageFinding(state),
     ...recoveryFindings(state),
     overdueMaintenance(state, around.now),

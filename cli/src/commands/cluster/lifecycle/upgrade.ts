@@ -1,6 +1,8 @@
 /** `keelson cluster upgrade`: a rolling upgrade of the coordinators, fencers and agents. */
+
 import { NodePhase } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
+import { compareVersions } from '@keelson/shared/model'
 import {
   agentFlag,
   coordinatorService,
@@ -14,6 +16,7 @@ import {
   type PackedAgent,
   type Release,
   readReleaseDropIn,
+  readStatus,
   refuseProblems,
   releaseFlag,
   requireLinuxWorkstation,
@@ -25,7 +28,9 @@ import {
 } from '../../../servers/index.ts'
 import { defineVerb, negatable, type Session, type Verb } from '../../../verb/index.ts'
 import { untilHealthy } from '../../node/agent-health.ts'
+import { nodesBy } from '../../node/targets.ts'
 import { upgradeAgent } from '../../node/upgrade.ts'
+import { requireUpgradeWindow } from '../../node/upgrade-window.ts'
 import { type ControlPlane, discover, requireHealthyEtcd, requireLogin } from './discovery.ts'
 import { findOutdatedFencers, upgradeFencers } from './fencers.ts'
 import { createLogins, type Logins, loginFlags } from './logins.ts'
@@ -54,6 +59,8 @@ export const upgrade: Verb = defineVerb({
   ],
   async run({ flags, session }) {
     if (!flags.release || (flags.agents && !flags.agent)) requireLinuxWorkstation()
+
+    requireUpgradeWindow(await readStatus(session), await nodesBy(session, ''))
 
     using logins = createLogins(session, flags)
     const plane = await discover(session, logins)
@@ -157,7 +164,7 @@ async function deliver(
 ): Promise<void> {
   reporter(session)(name, 'uploading the release')
   const version = await naming(name, deliverRelease(host, release))
-  if (version.localeCompare(status.version, 'en', { numeric: true }) >= 0) return
+  if (compareVersions(version, status.version) >= 0) return
   throw new KeelsonError(
     'FAILED_PRECONDITION',
     `the cluster runs ${status.version}, which is newer than ${version}`,

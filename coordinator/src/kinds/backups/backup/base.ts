@@ -14,6 +14,7 @@ import {
   poolReserveBytes,
   type Replica,
   type Snapshot,
+  takesNewWork,
   type Volume,
 } from '@keelson/shared/model'
 import { provisionableBytes } from '../../../placement/index.ts'
@@ -179,7 +180,7 @@ export function chooseReplica(state: StateView, volume: Volume, backup: BackupRe
 
   const base = backup.spec.full ? undefined : baseOf(state, volume, backup)
   const cost = ({ node }: Replica): number =>
-    Number(writerNodes(volume).includes(node)) + (state.nodes.get(node)?.spec.schedulable ? 0 : 2)
+    Number(writerNodes(volume).includes(node)) + (takesNewWork(state.nodes.get(node)) ? 0 : 2)
 
   const reaching = able.filter(({ node }) => !accessOf(state, backup.spec.target, node)?.fault)
   const ranked = (reaching.length > 0 ? reaching : able).toSorted((a, b) => cost(a) - cost(b))

@@ -2,20 +2,21 @@
  * Checks that nodes and networks support WireGuard encryption, and refuses agents that would send
  * plain text.
  */
-import type { Node } from '@keelson/shared/model'
+import { isOutsideUpgradeWindow, type Node } from '@keelson/shared/model'
 import { whyMtuTooLarge } from '../../../placement/index.ts'
 import { type StateView, tunnelAddressOf } from '../../../state/index.ts'
 import { refusePrecondition } from '../../common/refuse.ts'
 import { membersOf, phaseOf } from './mesh.ts'
 
 const MAX_DETAILS = 10
+const TOO_OLD = 'its agent is too old; upgrade it'
 
 /** FAILED_PRECONDITION that lists what prevents encryption. */
 export function checkCanEnable(state: StateView): void {
   const nodes = membersOf(state).map(({ node }) => node)
   const problems = [
     ...nodes.flatMap((node) => {
-      const why = node.status.phase === 'Online' ? whyUnsupported(state, node) : 'it is offline'
+      const why = whyUnreachable(node) ?? whyUnsupported(state, node)
       return why ? `node ${node.meta.name}: ${why}` : []
     }),
     ...mtuProblems(state, nodes),
@@ -40,8 +41,14 @@ export function checkCanEncrypt(state: StateView, node: Node): void {
   }
 }
 
+/** The rollout waits for every node to apply its desired state. */
+function whyUnreachable({ status }: Node): string | undefined {
+  if (status.phase !== 'Online') return 'it is offline'
+  return isOutsideUpgradeWindow(status.agentVersion) ? TOO_OLD : undefined
+}
+
 function whyUnsupported(state: StateView, node: Node): string | undefined {
-  if (!node.status.capabilities.includes('wireguard')) return 'its agent is too old; upgrade it'
+  if (!node.status.capabilities.includes('wireguard')) return TOO_OLD
   if (node.status.simulated) return undefined
 
   const address = tunnelAddressOf(node)

@@ -1,6 +1,6 @@
 /** Creates and deletes disk images. */
 
-import { formatSize, type Image, isHidden, sameData } from '@keelson/shared/model'
+import { formatSize, type Image, isHidden, sameData, takesNewWork } from '@keelson/shared/model'
 import { requireNoConflict } from '../../../operations/index.ts'
 import { createDraft, type Draft, type StateView } from '../../../state/index.ts'
 import { nearestQuota } from '../../cluster/tenant/quota.ts'
@@ -186,7 +186,7 @@ function chooseVerifyingNode(state: StateView): string {
     const { spec, status } = state.nodes.get(id)!
     return (
       isOnline(state, id) &&
-      spec.schedulable &&
+      takesNewWork(state.nodes.get(id)) &&
       !spec.witness &&
       status.capabilities.includes('image')
     )

@@ -10,6 +10,7 @@ import {
   type Replica,
   type Snapshot,
   snapshotCopies,
+  takesNewWork,
   type Volume,
   whyPoolClosed,
 } from '@keelson/shared/model'
@@ -127,7 +128,7 @@ function planRepair(
   const { node } = target
   const pool = state.nodeIndex.candidate(poolId(node, target.pool))
   const isOpen = pool && !whyPoolClosed(pool.pool) && !isInFailingPool(state, target)
-  if (!isOpen || !state.nodes.get(node)?.spec.schedulable || !isIdle(state, node)) return undefined
+  if (!isOpen || !takesNewWork(state.nodes.get(node)) || !isIdle(state, node)) return undefined
 
   const missing = movableSnapshots(state, volume).filter(
     (snapshot) =>

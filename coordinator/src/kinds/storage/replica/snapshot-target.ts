@@ -1,5 +1,5 @@
 /** Chooses the existing replica that receives snapshots which travel without a replica. */
-import { formatSize, type Snapshot, type Volume } from '@keelson/shared/model'
+import { formatSize, type Snapshot, takesNewWork, type Volume } from '@keelson/shared/model'
 import {
   demandOfVolume,
   effectivePolicy,
@@ -30,7 +30,7 @@ export function planSnapshotDelivery(
   snapshots: readonly Snapshot[],
   { fromNode, toNode }: { readonly fromNode: string; readonly toNode: string },
 ): SnapshotDelivery | undefined {
-  const isCordoned = ({ node }: PoolLocation) => !state.nodes.get(node)?.spec.schedulable
+  const isCordoned = ({ node }: PoolLocation) => !takesNewWork(state.nodes.get(node))
   const deliveriesOf = (wanted: readonly Snapshot[]) =>
     dataReplicas(volume)
       .filter(({ node }) => toNode === '' || node === toNode)

@@ -12,6 +12,7 @@ import {
   type Replica,
   type Snapshot,
   snapshotCopies,
+  takesNewWork,
   type Volume,
   wasCompleted,
 } from '@keelson/shared/model'
@@ -185,7 +186,7 @@ function restoreSources(state: StateView, snapshot: Snapshot) {
     )
   }
 
-  const schedulable = online.filter(({ node }) => state.nodes.get(node)?.spec.schedulable)
+  const schedulable = online.filter(({ node }) => takesNewWork(state.nodes.get(node)))
   const preferred = schedulable.length > 0 ? schedulable : online.slice(0, 1)
   return { preferred, fallbackPools: copies.filter((copy) => !preferred.includes(copy)) }
 }

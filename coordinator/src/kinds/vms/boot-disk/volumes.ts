@@ -3,6 +3,7 @@ import { isCode } from '@keelson/shared/errors'
 import {
   alignUp,
   type Image,
+  takesNewWork,
   type VirtualMachine,
   VOLUME_ALIGNMENT_BYTES,
   type Volume,
@@ -84,7 +85,7 @@ export function createRescueVolume(
   const baseSpec = specOnSameNodes(state, boot, image)
 
   const nodes = dataReplicas(boot)
-    .filter(({ node }) => isOnline(state, node) && state.nodes.get(node)?.spec.schedulable)
+    .filter(({ node }) => isOnline(state, node) && takesNewWork(state.nodes.get(node)))
     .filter(({ node, pool }) => !state.pools.get(poolId(node, pool))?.spec.cordoned)
     .map(({ node }) => node)
   if (nodes.length === 0) {

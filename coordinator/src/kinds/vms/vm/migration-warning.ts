@@ -7,7 +7,11 @@ import { isRunByAgent } from './agent-engine.ts'
 import { whyNotLiveMigratable, whyNotMigratableTo } from './migratability.ts'
 
 /** Placement rules that exclude a node only temporarily. */
-const TEMPORARY_RULES: ReadonlySet<string> = new Set(['node-online', 'node-schedulable'])
+const TEMPORARY_RULES: ReadonlySet<string> = new Set([
+  'node-online',
+  'node-schedulable',
+  'agent-version',
+])
 
 /**
  * The warning for a new VM that could not live-migrate to any node, even with free capacity.
