@@ -356,7 +356,13 @@ describe('the event history', () => {
     expect(pipeline.state.events.size).toBeGreaterThan(120)
     await clock.advance(11 * SECOND)
 
-    const kept = pipeline.state.events.sortedIds().map(Number)
+    // The root tenant's events have a limit of their own.
+    const { events } = pipeline.state
+    const kept = events
+      .sortedIds()
+      .filter((id) => events.get(id)!.subject !== 'tenant/root')
+      .map(Number)
+
     const newest = pipeline.state.lastEventSequence
     expect(kept).toHaveLength(7)
     expect(kept.slice(-2)).toEqual([newest - 1, newest])

@@ -8,7 +8,6 @@ import {
   missingTenants,
   type NodePresence,
 } from '../kinds/index.ts'
-import { type RecordKind, storedSchemaVersions } from '../state/index.ts'
 import type { Pipeline } from '../store/commit/index.ts'
 import { type IsolationDeps, submitInBatches } from './isolation.ts'
 
@@ -22,17 +21,9 @@ const ACTOR = 'controller/tenants'
 /** Tenants in one transaction: each is a record and an event, or two months of use. */
 const TENANTS_PER_COMMAND = 40
 
-/** Whether every coordinator can read records of that kind. */
-function isStorable({ forms, state }: Pipeline, kind: RecordKind): boolean {
-  return forms.has(kind, storedSchemaVersions(state.cluster.get('info')).written)
-}
-
 /** Creates the missing records of the root tenant and of resource owners; true if it did. */
 export async function createMissingTenants(deps: TenantDeps): Promise<boolean> {
   const { admission, pipeline } = deps
-  // A coordinator of an older version may still have to read what is stored.
-  if (!isStorable(pipeline, 'tenant')) return false
-
   const missing = missingTenants(pipeline.state).map((name) => ({ name, uid: admission.uuid() }))
   return submitInBatches(deps, missing, {
     size: TENANTS_PER_COMMAND,
@@ -53,8 +44,6 @@ export function createTenantRecordController(deps: TenantDeps): () => Promise<vo
 /** Counts what every tenant has used since the last time. */
 export async function recordTenantUsage(deps: TenantDeps, signal: AbortSignal): Promise<void> {
   const { admission, pipeline } = deps
-  if (!isStorable(pipeline, 'tenantUsage')) return
-
   const using = meteredTenants(pipeline.state)
   await submitInBatches(deps, using, {
     size: TENANTS_PER_COMMAND,
@@ -72,8 +61,6 @@ interface TrafficDeps extends TenantDeps {
 /** Counts the traffic that nodes have reported since the last time. */
 export async function recordTenantTraffic(deps: TrafficDeps, signal: AbortSignal): Promise<void> {
   const { admission, clock, pipeline, presence } = deps
-  if (!isStorable(pipeline, 'trafficCounters')) return
-
   const portsOn = (node: string): readonly PortReading[] =>
     presence(node)?.readings?.ports?.ports ?? []
 

@@ -3,14 +3,7 @@
  * stored does not come to mean another tenant's object.
  */
 import { EXPENDABLE_LABEL, isHidden, isImageCopy, localName } from '@keelson/shared/model'
-import {
-  MAXIMUM_WRITES,
-  RECORD_SCHEMAS,
-  type Stamp,
-  type StateView,
-  storedSchemaVersions,
-  type Write,
-} from '../state/index.ts'
+import { MAXIMUM_WRITES, type Stamp, type StateView, type Write } from '../state/index.ts'
 import type { Decision } from './common/command.ts'
 import type { NamedKind } from './common/tenancy.ts'
 import { OWNED_KINDS, ownerOf } from './ownership.ts'
@@ -52,9 +45,6 @@ export function withFormerNames(state: StateView, { now }: Stamp, decision: Deci
   }
 
   if (added.length === 0) return decision
-
-  const { written } = storedSchemaVersions(state.cluster.get('info'))
-  if (!RECORD_SCHEMAS.has('formerName', written)) return decision
 
   const spare = Math.max(0, MAXIMUM_WRITES - decision.writes.length)
   return { ...decision, writes: [...decision.writes, ...added.slice(0, spare)] }

@@ -13,9 +13,7 @@ import {
   OIDC_PROVIDER,
   oidcProviderOf,
   policyId,
-  RECORD_SCHEMAS,
   type StateView,
-  storedSchemaVersions,
   type Write,
 } from '../state/index.ts'
 import { decideDeleteTenant, findTenant } from './cluster/tenant/tenant.ts'
@@ -64,9 +62,6 @@ export function decideRemoveTenant(
 }
 
 function recordDeletion(draft: Draft, tenant: string): void {
-  const { written } = storedSchemaVersions(draft.get('cluster', 'info'))
-  if (!RECORD_SCHEMAS.has('deletedTenant', written)) return
-
   const deletedAt = draft.stamp.now
   const day = formatIsoDay(deletedAt)
   const lastDayUsage = draft.get('tenantUsage', usageId(tenant, day))?.days[day] ?? {}

@@ -1,8 +1,7 @@
 /** Creates, updates and ends the records of operations. */
 import type { Operation, OperationEnd, OperationKind } from '@keelson/shared/model'
 import { finishOperation, OPERATION_KINDS } from '@keelson/shared/model'
-import type { Draft, StateView } from '../state/index.ts'
-import { storedSchemaVersions } from '../state/index.ts'
+import type { Draft } from '../state/index.ts'
 
 /** Distinguishes an operation's UID from that of the object created with it. */
 const SUFFIX = '-op'
@@ -44,11 +43,6 @@ export function startOperation(
   const operation = { ...newOperation(kind, subject, uid, now), message, startedBy }
   draft.put('operation', operation.meta.name, operation)
   return operation.meta.name
-}
-
-/** Whether exports and disk wipes get operation records. Coordinators before 0.4.0 reject them. */
-export function canStoreTaskOperations(state: StateView): boolean {
-  return storedSchemaVersions(state.cluster.get('info')).written >= 19
 }
 
 /** The UID that the operation was started with. */

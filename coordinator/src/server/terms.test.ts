@@ -6,7 +6,13 @@ import { afterEach, describe, expect, it } from 'vitest'
 import type { Term } from '../api/index.ts'
 import type { Command } from '../kinds/index.ts'
 import { createRecordSchemas, RECORD_SCHEMAS } from '../state/index.ts'
-import { createMemoryDisk, type MemoryDisk, openMemoryStore, type Store } from '../store/index.ts'
+import {
+  createMemoryDisk,
+  type MemoryDisk,
+  openMemoryStore,
+  readAll,
+  type Store,
+} from '../store/index.ts'
 import { createStamps } from '../testing/index.ts'
 import { DEFAULT_LIMITS, runInTerm, startTerms, type Terms } from './terms.ts'
 
@@ -124,6 +130,26 @@ describe("a coordinator's first leadership term", () => {
     expect(opened()).toBe(2)
     expect(cluster.get('info')?.forms?.written).toBe(RECORD_SCHEMAS.newest)
   })
+
+  it.each([{}, { forms: { oldest: 1, written: 21 } }])(
+    'raises a store from before the upgrade window (%j) in its first transaction',
+    async (old) => {
+      const { disk, start } = bench()
+      const store = openMemoryStore(disk)
+      const value = JSON.stringify({ v: 1, r: { clusterId: 'c1', createdAt: 0, ...old } })
+      const operations = [{ type: 'put', key: 'cluster/info', value }] as const
+      await store.commit({ guards: [], operations })
+      const revision = await store.commit({ guards: [], operations })
+      await store.close()
+
+      const { records } = await readAll((await start()).current().store, '')
+      const first = records.find(({ modRevision }) => modRevision === revision + 1)
+      expect(JSON.parse(first!.value)).toMatchObject({
+        v: RECORD_SCHEMAS.oldestWritable,
+        r: { reason: 'RecordFormChanged' },
+      })
+    },
+  )
 
   it('throws to the caller if it cannot begin, and is not retried in the background', async () => {
     const { faults, start, clock, opened } = bench()

@@ -20,6 +20,7 @@ import {
   type ClusterState,
   RECORD_SCHEMAS,
   type RecordSchemas,
+  storedSchemaVersions,
 } from '../state/index.ts'
 import {
   checkSchemaVersions,
@@ -274,8 +275,7 @@ async function startTerm(
     pipeline.feed.subscribe(() => catchUpFleetView(state))
     if (!state.cluster.has('info')) await createCluster(options, pipeline, admission)
 
-    // Also true after a crash that followed the cluster's first commit.
-    if (state.revision === 1) await selectFirstSchema(pipeline, admission, store)
+    await raiseSchema(pipeline, admission, store)
 
     lost?.throwIfAborted()
 
@@ -360,18 +360,30 @@ async function createCluster(
   await submit(admission.plain('InitializeCluster', START_ACTOR, { clusterId, authority }))
 }
 
-/** A new cluster starts in the newest schema version that all possible leaders can read. */
-async function selectFirstSchema(
+/**
+ * Raises the schema version of a store from before the upgrade window, such as a restored one. This
+ * must be the term's first transaction, because all others assume what the window's schemas hold.
+ * A new cluster starts in the newest version that all possible leaders can read.
+ */
+async function raiseSchema(
   { forms, state, submit }: Pipeline,
   admission: Admission,
   store: Store,
 ): Promise<void> {
-  if (state.cluster.get('info')?.forms) return
+  const info = state.cluster.get('info')
+  const stored = storedSchemaVersions(info)
+  let written = forms.oldestWritable
 
-  const { coordinators = [] } = await store.status()
-  const written = Math.min(forms.newest, ...coordinators.map(({ recordForm }) => recordForm))
-  if (written > 1) {
-    await submit(admission.plain('SetRecordForms', START_ACTOR, { forms: { oldest: 1, written } }))
+  // Also true after a crash that followed the cluster's first commit.
+  if (state.revision === 1 && !info?.forms) {
+    const { coordinators = [] } = await store.status()
+    const common = Math.min(forms.newest, ...coordinators.map(({ recordForm }) => recordForm))
+    written = Math.max(written, common)
+  }
+
+  if (written > stored.written) {
+    const next = { oldest: stored.oldest, written }
+    await submit(admission.plain('SetRecordForms', START_ACTOR, { forms: next }))
   }
 }
 

@@ -2,10 +2,12 @@ import { describe, expect, it } from 'vitest'
 import type { RecordKind } from './records.ts'
 import { createRecordSchemas, RECORD_KINDS, RECORD_SCHEMAS } from './schema-versions.ts'
 
+const { newest, oldestWritable } = RECORD_SCHEMAS
+
 describe('encoded records', () => {
   it('include their schema version', () => {
-    const text = RECORD_SCHEMAS.encode({ kind: 'generation', value: { generation: 7 } }, 1)
-    expect(text).toBe('{"v":1,"r":{"generation":7}}')
+    const text = RECORD_SCHEMAS.encode({ kind: 'generation', value: { generation: 7 } }, newest)
+    expect(text).toBe(`{"v":${newest},"r":{"generation":7}}`)
     expect(RECORD_SCHEMAS.decode('generation', 'n1', text)).toEqual({ generation: 7 })
   })
 
@@ -30,48 +32,17 @@ describe('encoded records', () => {
   })
 })
 
-it('a token with a role that older versions do not know cannot be stored until all coordinators are upgraded', () => {
-  const token = (role: string, form: number) =>
-    RECORD_SCHEMAS.encode({ kind: 'userToken', value: { role } }, form)
+it('reads every schema version, and writes only those of the upgrade window', () => {
+  for (let form = 1; form <= newest; form++) {
+    const text = `{"v":${form},"r":{"generation":7}}`
+    const encode = () =>
+      RECORD_SCHEMAS.encode({ kind: 'generation', value: { generation: 7 } }, form)
 
-  expect(() => token('kubernetes', 2)).toThrow(
-    'no token of the role kubernetes can be stored until all coordinators are upgraded',
-  )
-  expect(token('kubernetes', 3)).toBe('{"v":3,"r":{"role":"kubernetes"}}')
-  expect(() => token('fencer', 16)).toThrow('no token of the role fencer can be stored')
-  expect(() => token('operator', 17)).toThrow('no token of the role operator can be stored')
-  expect(token('viewer', 2)).toBe('{"v":2,"r":{"role":"viewer"}}')
-})
+    expect(RECORD_SCHEMAS.decode('generation', 'n1', text)).toEqual({ generation: 7 })
 
-it('a tenant token cannot be stored until all coordinators are upgraded, because older versions would ignore its scope', () => {
-  const token = (form: number, limit: object) =>
-    RECORD_SCHEMAS.encode({ kind: 'userToken', value: { role: 'admin', ...limit } }, form)
-
-  expect(() => token(3, { tenant: 'shop' })).toThrow(
-    'no token of tenant "shop" can be stored until all coordinators are upgraded',
-  )
-  expect(token(4, { tenant: 'shop' })).toBe('{"v":4,"r":{"role":"admin","tenant":"shop"}}')
-  expect(token(3, {})).toBe('{"v":3,"r":{"role":"admin"}}')
-})
-
-it('a VM migration operation cannot be stored until all coordinators know that kind of operation', () => {
-  const operation = (kind: string, form: number) =>
-    RECORD_SCHEMAS.encode({ kind: 'operation', value: { kind } }, form)
-
-  expect(() => operation('VirtualMachineMove', 4)).toThrow(
-    'no operation of the kind VirtualMachineMove can be stored until all coordinators are upgraded',
-  )
-  expect(operation('VirtualMachineMove', 5)).toBe('{"v":5,"r":{"kind":"VirtualMachineMove"}}')
-  expect(operation('VolumeMove', 3)).toBe('{"v":3,"r":{"kind":"VolumeMove"}}')
-})
-
-it('a bridge with bonds cannot be stored until all coordinators are upgraded, because older versions would remove the bonds', () => {
-  const bridge = (form: number, more: object) =>
-    RECORD_SCHEMAS.encode({ kind: 'ovsBridge', value: { spec: { node: 'n1', ...more } } }, form)
-
-  expect(() => bridge(7, { bonds: [{ name: 'bond0' }] })).toThrow('no bridge with bonds')
-  expect(bridge(8, { mtuBytes: 9_000 })).toBe('{"v":8,"r":{"spec":{"node":"n1","mtuBytes":9000}}}')
-  expect(bridge(7, {})).toBe('{"v":7,"r":{"spec":{"node":"n1"}}}')
+    if (form < oldestWritable) expect(encode).toThrow('no longer written')
+    else expect(encode()).toBe(text)
+  }
 })
 
 describe('with several schema versions', () => {
@@ -161,17 +132,8 @@ describe('record kinds that older versions do not know', () => {
 
   const added = RECORD_KINDS.filter((kind) => !FIRST.includes(kind))
 
-  it('are each introduced by a specific schema version', () => {
-    const writable = (kind: RecordKind) => {
-      try {
-        return RECORD_SCHEMAS.encode({ kind, value: {} }, 1) !== ''
-      } catch {
-        return false
-      }
-    }
-
-    expect(added.filter(writable)).toEqual([])
-    expect(FIRST.filter((kind) => !RECORD_KINDS.includes(kind))).toEqual([])
+  it('follow the kinds of the first release', () => {
+    expect(RECORD_KINDS.slice(0, FIRST.length)).toEqual(FIRST)
   })
 
   it('have keys that sort after cluster/info, so that the schema version is read before them', () => {

@@ -1,23 +1,11 @@
 /**
  * Serializes records and converts them between schema versions. Each stored text names its version.
- * Every change is reversible, because coordinators of two releases may lead alternately. The
- * version that a cluster writes is in `cluster/info`, the first record to use it.
+ * A change is reversible until it leaves the upgrade window, because coordinators of two releases
+ * may lead alternately. The version that a cluster writes is in `cluster/info`, the first record to
+ * use it.
  */
-import { KeelsonError, NEWER_RECORDS } from '@keelson/shared/errors'
-import type {
-  Bridge,
-  Image,
-  NetworkSpec,
-  Operation,
-  RouterSpec,
-  Snapshot,
-  TenantSpec,
-  UserToken,
-  VirtualMachine,
-  VirtualMachineSpec,
-  Volume,
-  VolumeSpec,
-} from '@keelson/shared/model'
+import { assert, KeelsonError, NEWER_RECORDS } from '@keelson/shared/errors'
+import { PREVIOUS_RELEASE } from '@keelson/shared/model'
 import {
   type ClusterInfo,
   type RecordKind,
@@ -26,19 +14,7 @@ import {
   type StoredSchemaVersions,
   type Write,
 } from './records.ts'
-import {
-  NEW_IN_SCHEMA_17,
-  NEW_IN_SCHEMA_18,
-  NEW_IN_SCHEMA_19,
-  NEW_IN_SCHEMA_20,
-  NEW_IN_SCHEMA_21,
-  NEW_IN_SCHEMA_22,
-  NEW_IN_SCHEMA_23,
-  NEW_IN_SCHEMA_24,
-  NEW_IN_SCHEMA_25,
-  NEW_IN_SCHEMA_26,
-  type NewFeatures,
-} from './schema-features.ts'
+import { NEW_IN_SCHEMA_26, type NewFeatures } from './schema-features.ts'
 import { createSectionParser } from './shared-facts.ts'
 
 /** The difference between a schema version and the previous one. */
@@ -67,8 +43,10 @@ export interface KindsAdded {
 export interface RecordSchemas {
   /** Number of the newest; the first is 1. */
   readonly newest: number
+  /** Older versions are only read. */
+  readonly oldestWritable: number
   /**
-   * Encodes a record in the newest or an older schema version. Raises FAILED_PRECONDITION for
+   * Encodes a record in a schema version from `oldestWritable` on. Raises FAILED_PRECONDITION for
    * values that the version cannot express.
    */
   encode(write: Pick<Write, 'kind'> & { readonly value: unknown }, form: number): string
@@ -77,8 +55,6 @@ export interface RecordSchemas {
    * FAILED_PRECONDITION, reason `newer-records`, if its schema version is unknown.
    */
   decode<K extends RecordKind>(kind: K, id: string, text: string): RecordTypes[K]
-  /** Whether a schema version has records of that kind. */
-  has(kind: RecordKind, form: number): boolean
   /** Kinds that differ between two schema versions. */
   changedKinds(from: number, to: number): readonly RecordKind[]
 }
@@ -89,7 +65,10 @@ export function storedSchemaVersions(info: ClusterInfo | undefined): StoredSchem
 }
 
 /** Builds the schema versions from a list of changes, oldest first. */
-export function createRecordSchemas(changes: readonly SchemaChange[]): RecordSchemas {
+export function createRecordSchemas(
+  changes: readonly SchemaChange[],
+  oldestWritable = 1,
+): RecordSchemas {
   const newest = changes.length + 1
   const between = (from: number, to: number) =>
     changes.slice(from - 1, to - 1).filter((change) => 'kinds' in change)
@@ -103,13 +82,13 @@ export function createRecordSchemas(changes: readonly SchemaChange[]): RecordSch
     ),
   )
 
-  const has = (kind: RecordKind, form: number) => form >= (bornIn.get(kind) ?? 1)
   const parseSection = createSectionParser()
   return {
     newest,
-    has,
+    oldestWritable,
     encode({ kind, value }, form) {
-      if (!has(kind, form)) throw notYet(kind)
+      assert(form >= oldestWritable, `schema version ${form} is no longer written`)
+      if (form < (bornIn.get(kind) ?? 1)) throw notYet(kind)
 
       const old = concerning(kind, form, newest).reduceRight<unknown>(
         (newer, { downgrade }) => downgrade(newer, kind),
@@ -169,26 +148,6 @@ const FIRST_KINDS: readonly RecordKind[] = [
   'userToken',
 ]
 
-/** Optional spec fields of networks, routers, tenants and VMs. */
-interface Networked {
-  readonly spec: Partial<
-    Pick<NetworkSpec, 'domain' | 'metadata'> &
-      Pick<RouterSpec, 'peers'> &
-      Pick<TenantSpec, 'quota'> &
-      Pick<VirtualMachineSpec, 'interfaces'>
-  >
-}
-
-/** Optional spec fields of VMs and volumes. */
-interface Imaged {
-  readonly spec: Partial<
-    Pick<VirtualMachineSpec, 'cloudInit' | 'compute'> & Pick<VolumeSpec, 'image'>
-  >
-}
-
-/** No record changes. An older coordinator would send an ID such as "shop/data" to the nodes. */
-const SCOPED_NAMES: SchemaChange = { adds: [] }
-
 /** A change that leaves existing records as they are. */
 function additive(features: NewFeatures, adds: readonly RecordKind[]): KindsChanged & KindsAdded {
   return {
@@ -203,189 +162,52 @@ function additive(features: NewFeatures, adds: readonly RecordKind[]): KindsChan
   }
 }
 
-const SCHEMA_17 = additive(NEW_IN_SCHEMA_17, [
-  'volumeExport',
-  'vmSnapshot',
-  'dataBackupTarget',
-  'dataBackupSecret',
-  'dataBackup',
-  'dataBackupJob',
-  'dataBackupRestore',
-  'schedule',
-])
-
-const SCHEMA_18 = additive(NEW_IN_SCHEMA_18, [
-  'wireguard',
-  'oidcProvider',
-  'securityAudit',
-  'securityAuditExpiry',
-])
-
-const SCHEMA_19 = additive(NEW_IN_SCHEMA_19, [])
-
-const SCHEMA_20 = additive(NEW_IN_SCHEMA_20, ['deletedTenant', 'sshKey'])
-
-const SCHEMA_21 = additive(NEW_IN_SCHEMA_21, [
-  'floatingIp',
-  'formerName',
-  'idempotencyKey',
-  'rebalanceHistory',
-  'notificationQueue',
-  'notificationSecret',
-  'notificationTarget',
-  'trafficCounters',
-])
-
-const SCHEMA_22 = additive(NEW_IN_SCHEMA_22, [])
-
-const SCHEMA_23 = additive(NEW_IN_SCHEMA_23, [])
-
-const SCHEMA_24 = additive(NEW_IN_SCHEMA_24, [])
-
-const SCHEMA_25 = additive(NEW_IN_SCHEMA_25, ['networkSecret'])
-
-const SCHEMA_26 = additive(NEW_IN_SCHEMA_26, [])
-
-/** The later schema versions. Add each schema change or new kind here, and never remove one. */
-const CHANGES: readonly SchemaChange[] = [
-  { adds: ['ovsBridge'] },
-  {
-    kinds: ['userToken'],
-    upgrade: (value) => value,
-    downgrade(value) {
-      const { role } = value as UserToken
-      if (role === 'kubernetes') throw notYet(`token of the role ${role}`)
-      return value
-    },
+/**
+ * The later schema versions, by number. Add each schema change or new kind here. A number that is
+ * missing only kept older coordinators from leading, and changed no record.
+ */
+const CHANGES_BY_VERSION: Readonly<Record<number, SchemaChange>> = {
+  2: { adds: ['ovsBridge'] },
+  6: { adds: ['tenant', 'tenantUsage'] },
+  7: { adds: ['network', 'hostItem', 'router', 'securityGroup'] },
+  9: { adds: ['loadBalancer'] },
+  11: { adds: ['image'] },
+  17: {
+    adds: [
+      'volumeExport',
+      'vmSnapshot',
+      'dataBackupTarget',
+      'dataBackupSecret',
+      'dataBackup',
+      'dataBackupJob',
+      'dataBackupRestore',
+      'schedule',
+    ],
   },
-  {
-    kinds: ['userToken'],
-    upgrade: (value) => value,
-    // Who does not know the limit would let the token do everything.
-    downgrade(value) {
-      const { tenant } = value as UserToken
-      if (tenant !== undefined) throw notYet(`token of tenant "${tenant}"`)
-      return value
-    },
+  18: { adds: ['wireguard', 'oidcProvider', 'securityAudit', 'securityAuditExpiry'] },
+  20: { adds: ['deletedTenant', 'sshKey'] },
+  21: {
+    adds: [
+      'floatingIp',
+      'formerName',
+      'idempotencyKey',
+      'rebalanceHistory',
+      'notificationQueue',
+      'notificationSecret',
+      'notificationTarget',
+      'trafficCounters',
+    ],
   },
-  {
-    kinds: ['operation'],
-    upgrade: (value) => value,
-    downgrade(value) {
-      const { kind } = value as Operation
-      if (kind === 'VirtualMachineMove') throw notYet(`operation of the kind ${kind}`)
-      return value
-    },
-  },
-  { adds: ['tenant', 'tenantUsage'] },
-  { adds: ['network', 'hostItem', 'router', 'securityGroup'] },
-  {
-    kinds: ['ovsBridge'],
-    upgrade: (value) => value,
-    // A coordinator that does not know these settings would make the node remove them.
-    downgrade(value) {
-      const { accessVlans, bonds, mtuBytes, trial } = (value as Bridge).spec
-      if (accessVlans ?? bonds ?? mtuBytes ?? trial) {
-        throw notYet('bridge with bonds, VLANs, an MTU or trial mode')
-      }
+  25: { adds: ['networkSecret'] },
+  26: additive(NEW_IN_SCHEMA_26, []),
+}
 
-      return value
-    },
-  },
-  { adds: ['loadBalancer'] },
-  {
-    kinds: ['network', 'router', 'tenant', 'virtualMachine'],
-    upgrade: (value) => value,
-    // Who does not know them would take them away, and promise links twice.
-    downgrade(value) {
-      const { domain, interfaces, metadata, peers, quota } = (value as Networked).spec
-      if (quota?.outsideAddresses !== undefined) throw notYet('quota for external addresses')
-      if (domain ?? metadata) throw notYet('network with DNS or the metadata service')
-      if (peers !== undefined) throw notYet('router with peers')
+const NEWEST = Math.max(...Object.keys(CHANGES_BY_VERSION).map(Number))
 
-      if (interfaces?.some((one) => one.reservedBitsPerSecond !== undefined)) {
-        throw notYet('VM with a bandwidth reservation')
-      }
-
-      return value
-    },
-  },
-  { adds: ['image'] },
-  {
-    kinds: ['virtualMachine', 'volume'],
-    upgrade: (value) => value,
-    // A coordinator that does not know these fields would create empty volumes and guests without a
-    // login.
-    downgrade(value) {
-      const { cloudInit, compute, image } = (value as Imaged).spec
-      if (compute?.firmware !== undefined) throw notYet('VM with UEFI')
-      if (cloudInit !== undefined) throw notYet('VM with cloud-init data')
-      if (image !== undefined) throw notYet('volume created from an image')
-      return value
-    },
-  },
-  {
-    kinds: ['virtualMachine', 'image'],
-    upgrade: (value) => value,
-    // Who does not know them would stop the guest, and could not show or serve the others.
-    downgrade(value, kind) {
-      if (kind === 'image') {
-        if ((value as Image).spec.url === '') throw notYet('image from a file')
-        return value
-      }
-
-      const { spec, status } = value as VirtualMachine
-      if (status.poweredOn) throw notYet('VM that is started manually')
-      if (spec.disks.some(({ bus }) => bus === 'Firmware')) throw notYet('VM with a TPM')
-      return value
-    },
-  },
-  {
-    kinds: ['volume', 'snapshot'],
-    upgrade: (value) => value,
-    // An older coordinator would take a partial copy for a complete one, and delete its source.
-    downgrade(value, kind) {
-      if (kind === 'volume') {
-        const { move } = (value as Volume).status
-        if (move?.transferPool !== undefined || move?.toNode === '') {
-          throw notYet('move of snapshots or of an unreplicated volume')
-        }
-      } else if ((value as Snapshot).status.replicas.some((copy) => copy.transferOperation)) {
-        throw notYet('snapshot transfer')
-      }
-
-      return value
-    },
-  },
-  {
-    kinds: ['cluster', 'tenant'],
-    upgrade: (value) => value,
-    // An older coordinator would choose the engine by tokens, and drop the ceiling in an update.
-    downgrade(value, kind) {
-      if (kind === 'cluster' && (value as ClusterInfo).vmEngine) throw notYet('VM engine setting')
-
-      if (kind === 'tenant' && (value as RecordTypes['tenant']).spec.maxPriority !== undefined) {
-        throw notYet('tenant with a priority ceiling')
-      }
-
-      return value
-    },
-  },
-  SCOPED_NAMES,
-  SCHEMA_17,
-  SCHEMA_18,
-  SCHEMA_19,
-  SCHEMA_20,
-  SCHEMA_21,
-  SCHEMA_22,
-  SCHEMA_23,
-  SCHEMA_24,
-  SCHEMA_25,
-  SCHEMA_26,
-]
-
-/** The first schema version in which new objects of tenants get qualified IDs. */
-export const SCOPED_NAMES_SCHEMA: number = CHANGES.indexOf(SCOPED_NAMES) + 2
+const CHANGES: readonly SchemaChange[] = Array.from(
+  { length: NEWEST - 1 },
+  (_, index) => CHANGES_BY_VERSION[index + 2] ?? { adds: [] },
+)
 
 /** Every kind that this version knows. */
 export const RECORD_KINDS: readonly RecordKind[] = [
@@ -394,7 +216,7 @@ export const RECORD_KINDS: readonly RecordKind[] = [
 ]
 
 /** What this version reads and writes. */
-export const RECORD_SCHEMAS = createRecordSchemas(CHANGES)
+export const RECORD_SCHEMAS = createRecordSchemas(CHANGES, PREVIOUS_RELEASE.schemaVersion)
 
 /**
  * Kind and id of a store key. Raises DATA_LOSS for what is no key, and FAILED_PRECONDITION, reason

@@ -48,9 +48,7 @@ export function auditHandlers(current: CurrentTerm): ServiceHandlers<typeof Audi
 
 function inactive(): KeelsonError {
   return new KeelsonError('FAILED_PRECONDITION', 'the audit log is not active', {
-    details: [
-      'it starts a minute after the last coordinator is upgraded, unless --audit-days is 0',
-    ],
+    details: ['the coordinator runs with --audit-days 0'],
   })
 }
 

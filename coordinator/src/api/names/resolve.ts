@@ -4,13 +4,7 @@
  */
 import { KeelsonError } from '@keelson/shared/errors'
 import { checkName, localName, qualifiedName, scopeOf } from '@keelson/shared/model'
-import {
-  hasScopedNames,
-  idFor,
-  type NamedKind,
-  OWNED_KINDS,
-  type Reference,
-} from '../../kinds/index.ts'
+import { idFor, type NamedKind, OWNED_KINDS, type Reference } from '../../kinds/index.ts'
 import { reachingNodes } from '../../placement/index.ts'
 import { type Caller, candidateIds, canSee, exactId, ownId } from './lookup.ts'
 
@@ -48,9 +42,7 @@ export function resolveName(scope: NameScope, { access, kind }: Reference, name:
   const mayBeLink = kind === 'network' && access === 'use'
   if (mayBeLink && !kept && (ids.length === 0 || isNodeLink(caller, name))) return name
   if (ids.length > 1) throw ambiguous(caller, kind, name, ids)
-  return (
-    ids[0] ?? (isClusterWide || !hasScopedNames(caller.state) ? name : qualifiedName(home, name))
-  )
+  return ids[0] ?? (isClusterWide ? name : qualifiedName(home, name))
 }
 
 function isNodeLink({ state }: Caller, name: string): boolean {

@@ -12,7 +12,6 @@ import {
   deny,
   type FieldRule,
   isChanged,
-  newName,
   own,
   owns,
   ownTenant,
@@ -44,13 +43,6 @@ export const sourceImage: FieldRule = (field) => {
   const id = (field.value as string | undefined) ?? ''
   const isInReach = scopeOf(id) === '' || isWithin(scopeOf(id), tenant)
   if (!isInReach || whole.table('image').has(id)) use('image')(field)
-}
-
-/** Each snapshot of a group is named after the group and its volume. */
-export const snapshotGroupVolumes: FieldRule = (field) => {
-  own('volume')(field)
-  const value = (field.value as string[]).map((volume) => `${field.message.name}-${volume}`)
-  newName('snapshot')({ ...field, value })
 }
 
 /** A tenant that is limited to some storage classes gets no more replicas than the class has. */
@@ -85,7 +77,6 @@ export const priority: FieldRule = (field) => {
 
 /** A network named after a node's link would capture the VMs that are meant for that link. */
 export const newNetworkName: FieldRule = (field) => {
-  newName('network')(field)
   const { whole } = field.reach
   const name = field.value as string
   const isNetwork = [name, localName(name)].some((id) => whole.table('network').has(id))

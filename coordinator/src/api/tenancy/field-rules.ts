@@ -19,7 +19,6 @@ import {
   newNetworkName,
   priority,
   replicaCount,
-  snapshotGroupVolumes,
   sourceImage,
   withoutSnat,
 } from './conditional-rules.ts'
@@ -36,6 +35,7 @@ import {
   declaredRule,
   type FieldRule,
   ifSet,
+  own,
   ownTenant,
   reserved,
   see,
@@ -82,7 +82,7 @@ const STORAGE: FieldRules = {
   CloneVolumeRequest: VOLUME_COPY,
   ListVolumesRequest: { node },
   VolumeSpec: { pool: ifSet(pool), nodes: ifSet(node), replicas: replicaCount, image: sourceImage },
-  CreateSnapshotGroupRequest: { volumes: snapshotGroupVolumes },
+  CreateSnapshotGroupRequest: { volumes: own('volume') },
   RestoreSnapshotRequest: VOLUME_COPY,
   ImageSpec: { url: reserved('cannot make nodes download a URL', 'upload the file instead') },
   RestoreBackupRequest: {

@@ -59,7 +59,7 @@ export interface Cluster {
 }
 
 /** A cluster of four nodes that replicate, with nothing on them and the root tenant. */
-export async function startCluster(form = RECORD_SCHEMAS.newest): Promise<Cluster> {
+export async function startCluster(): Promise<Cluster> {
   const state = createClusterState()
   const scene = { state, ...createStamps() }
   const store = openMemoryStore(createMemoryDisk())
@@ -75,7 +75,7 @@ export async function startCluster(form = RECORD_SCHEMAS.newest): Promise<Cluste
 
   const [clock, rng] = [createFakeClock(), seededRng(1)]
   const admission = createAdmission({ clock, rng })
-  const forms = { written: form, oldest: form }
+  const forms = { written: RECORD_SCHEMAS.newest, oldest: RECORD_SCHEMAS.newest }
   await pipeline.submit(stampedCommand(scene, 'SetRecordForms', 'forms', { forms }))
   await createMissingTenants({ admission, pipeline })
 

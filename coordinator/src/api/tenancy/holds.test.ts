@@ -1,5 +1,4 @@
 import { describe, expect, it } from 'vitest'
-import { SCOPED_NAMES_SCHEMA } from '../../state/index.ts'
 import { tenantRequest } from '../../testing/index.ts'
 import { type Cluster, startCluster } from './fixture.ts'
 
@@ -9,8 +8,8 @@ const SPEC = { sizeBytes: GIB, replicas: 1 }
 const COMPUTE = { vcpus: 1, memoryBytes: GIB }
 
 /** "bank" has a volume "vault" with a snapshot and a machine "teller", "shop" a machine "till". */
-async function start(form?: number): Promise<Cluster> {
-  const cluster = await startCluster(form)
+async function start(): Promise<Cluster> {
+  const cluster = await startCluster()
   const { ask, report } = cluster
   for (const name of ['bank', 'shop']) await ask('CreateTenant', tenantRequest(name))
 
@@ -27,38 +26,6 @@ async function start(form?: number): Promise<Cluster> {
 }
 
 type Case = [what: string, method: string, request: object, code: string, message: string]
-
-const TAKEN: Case[] = [
-  [
-    'volume',
-    'CreateVolume',
-    { name: 'vault', spec: SPEC },
-    'ALREADY_EXISTS',
-    'volume name "vault"',
-  ],
-  ['clone', 'CloneVolume', { volume: 'cart', name: 'vault' }, 'ALREADY_EXISTS', 'name "vault"'],
-  [
-    'snapshot',
-    'CreateSnapshot',
-    { name: 'daily', volume: 'cart' },
-    'ALREADY_EXISTS',
-    'the snapshot name "daily" is taken',
-  ],
-  [
-    'VM',
-    'CreateVirtualMachine',
-    { name: 'teller', spec: {} },
-    'ALREADY_EXISTS',
-    'the VM name "teller" is taken',
-  ],
-  [
-    'volume of a new VM',
-    'CreateVirtualMachine',
-    { name: 'v', spec: { disks: [{ name: 'd', newVolume: { name: 'vault' } }] } },
-    'ALREADY_EXISTS',
-    'the volume name "vault" is taken',
-  ],
-]
 
 const volumeWith = (spec: object) => ({ name: 'new', spec: { ...SPEC, ...spec } })
 const vmWith = (rules: object) => ({ name: 'new', spec: { compute: COMPUTE, rules } })
@@ -142,15 +109,6 @@ const BEYOND: Case[] = [
 ]
 
 describe('a tenant token', () => {
-  it.each(TAKEN)(
-    "cannot reuse another tenant's name for a %s until a rolling upgrade has finished",
-    async (_, method, ...rest) => {
-      const [request, code, message] = rest
-      const asked = (await start(SCOPED_NAMES_SCHEMA - 1)).ask(method, request, SHOP)
-      await expect(asked).rejects.toMatchObject({ code, message: expect.stringContaining(message) })
-    },
-  )
-
   it.each(BEYOND)('is refused when it tries to %s', async (_, method, request, code, message) => {
     const asked = (await start()).ask(method, request, SHOP)
     await expect(asked).rejects.toMatchObject({ code, message: expect.stringContaining(message) })

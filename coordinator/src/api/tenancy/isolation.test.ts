@@ -1,6 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest'
 import { desiredItems, staleAssignments } from '../../kinds/index.ts'
-import { SCOPED_NAMES_SCHEMA } from '../../state/index.ts'
 import { findingsOf } from '../../telemetry/findings/index.ts'
 import { createStamps, replicatingHello, stampedCommand } from '../../testing/index.ts'
 import { type Cluster, startCluster, type TestCaller } from './fixture.ts'
@@ -98,17 +97,26 @@ it("a tenant cannot see an administrator's VM on the tenant's network, or give t
 })
 
 it("a router peering is not inherited by another tenant's router that reuses the name of the deleted peer", async () => {
-  // Only cluster-wide names can pass to another tenant.
-  cluster = await startCluster(SCOPED_NAMES_SCHEMA - 1)
-  for (const name of ['shop', 'bank']) await create(ADMIN, 'Tenant', name, { quota: {} })
+  const scene = { state: cluster.state, ...createStamps() }
+
+  // Only a cluster-wide name, as releases before 0.3.0 gave it, can pass to another tenant.
+  function createRouter(tenant: string, name: string, peer: string): Promise<unknown> {
+    const fields = {
+      name,
+      labels: {},
+      spec: { networks: [], peers: [peer] },
+      ...(tenant && { tenant }),
+    }
+
+    return cluster.term.pipeline.submit(stampedCommand(scene, 'CreateRouter', name, fields))
+  }
 
   const peers = () => cluster.state.table('router').get('gate')?.status.connectedPeers
-  const createHub = (asker: TestCaller) => create(asker, 'Router', 'hub', { peers: ['gate'] })
-  await create(BANK, 'Router', 'gate', { peers: ['hub'] })
-  await createHub(ADMIN)
+  await createRouter('bank', 'gate', 'hub')
+  await createRouter('', 'hub', 'gate')
   expect(peers()).toEqual(['hub'])
   await cluster.ask('DeleteRouter', { name: 'hub' })
-  await createHub(SHOP)
+  await createRouter('shop', 'hub', 'gate')
   expect(peers()).toBeUndefined()
   for (const peers of [[], ['hub']]) await update(BANK, 'Router', 'gate', { peers })
   expect(peers()).toEqual(['hub'])

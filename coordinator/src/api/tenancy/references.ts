@@ -5,7 +5,6 @@
 import { KeelsonError } from '@keelson/shared/errors'
 import { isWithin, sameData } from '@keelson/shared/model'
 import {
-  hasScopedNames,
   type NamedKind,
   OWNED_KINDS,
   ownerOf,
@@ -121,26 +120,14 @@ export function refuseTakenName(kind: NamedKind, name: string, why: string): nev
   })
 }
 
-/** The name of a new object. It may be one of the tenant's own, so that creates can be retried. */
-export function newName(kind: NamedKind): FieldRule {
-  return (field) => {
-    const { reach } = field
-    if (hasScopedNames(reach.whole)) return
-
-    for (const name of addedNames(field)) {
-      if (reach.whole.table(kind).has(name) && !owns(reach, kind, name)) {
-        refuseTakenName(kind, name, 'names are cluster-wide until all coordinators are upgraded')
-      }
-    }
-  }
-}
-
 /** The rule for a field that a kind declares. */
 export function declaredRule(declared: Reference | 'plain'): FieldRule {
   if (declared === 'plain') return plain
 
   const { access, kind } = declared
-  return access === 'see' || access === 'filter' ? see : { new: newName, own, use }[access](kind)
+  // A new name is in the tenant's own scope, so it can collide with no other tenant's.
+  if (access === 'new') return plain
+  return access === 'see' || access === 'filter' ? see : { own, use }[access](kind)
 }
 
 /** A tenant can neither set the field nor change what an administrator has set. */

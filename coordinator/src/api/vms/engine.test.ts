@@ -2,7 +2,6 @@ import { NodeHypervisor } from '@keelson/shared/api'
 import { nodeHypervisorCodec } from '@keelson/shared/codec'
 import { beforeEach, expect, it } from 'vitest'
 import { staleAssignments } from '../../kinds/index.ts'
-import { RECORD_SCHEMAS } from '../../state/index.ts'
 import { replicatingHello } from '../../testing/index.ts'
 import { type Cluster, startCluster } from '../tenancy/fixture.ts'
 
@@ -148,14 +147,4 @@ it('a VM created from a Kubernetes VMInstance runs on KubeVirt even with vm.engi
   expect(goesToAgent('web')).toBe(false)
   expect(cluster.state.volumes.size).toBe(0)
   await reportRunning('web', 'KubeVirt')
-})
-
-it('the store schema of version 0.2.0 can record that KubeVirt is installed, but rejects the vm.engine setting', async () => {
-  const encode = () =>
-    RECORD_SCHEMAS.encode({ kind: 'cluster', value: cluster.state.cluster.get('info') }, 13)
-
-  await cluster.ask('ReportKubeVirt', { installed: true })
-  expect(encode).not.toThrow()
-  await cluster.ask('SetVmEngine', { setting: 'libvirt' })
-  expect(encode).toThrow('VM engine setting')
 })

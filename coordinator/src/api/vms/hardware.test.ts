@@ -314,19 +314,6 @@ it.each([
   },
 )
 
-it.each([
-  ['CreateVirtualMachine', { name: 'win', spec: specOf(WINDOWS, {}) }],
-  ['CreateStorageClass', { name: 'slow', spec: { vmDiskLimits: { iops: 100 } } }],
-  ['CreateTenant', { name: 'shop', spec: { quota: {}, interfaceLimitBitsPerSecond: 1e9 } }],
-  ['SetVmDefaults', { cpuModel: 'baseline' }],
-])(
-  '%s with a field that older coordinators do not know is refused until all coordinators are upgraded',
-  async (method, request) => {
-    const old = await startCluster(16)
-    await expect(old.ask(method, request)).rejects.toThrow('until all coordinators are upgraded')
-  },
-)
-
 describe('a node with /dev/kvm', () => {
   it.each(['', 'qemu'])(
     'accepts KubeVirt VMs but no libvirt VMs if it reports the accelerator "%s" instead of KVM',

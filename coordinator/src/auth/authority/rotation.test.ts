@@ -3,7 +3,6 @@ import { systemClock, systemRng } from '@keelson/shared/runtime'
 import { expect, it } from 'vitest'
 import { canReissue, describeRotationWait, pendingNodes } from '../../kinds/index.ts'
 import { deriveDesiredState } from '../../nodes/dispatch/index.ts'
-import { RECORD_SCHEMAS } from '../../state/index.ts'
 import { createPopulatedWorld } from '../../testing/index.ts'
 import { deriveReplicationKey } from './derived-secrets.ts'
 
@@ -62,15 +61,3 @@ it('during a CA rotation, the new CA issues no certificate while an online node 
   run('ReissueCertificates', 'test', {})
   expect(describeRotationWait(state)).toMatch(/node n0 \(offline\) and 3 more; .* --ignore-nodes/)
 })
-
-it.each([
-  ['authority', { next: {} }],
-  ['machine', { certificateGeneration: 1 }],
-] as const)(
-  'a record of kind "%s" with the CA rotation field %j cannot be stored until all coordinators are upgraded',
-  (kind, value) => {
-    expect(() => RECORD_SCHEMAS.encode({ kind, value }, 17)).toThrow(
-      'all coordinators are upgraded',
-    )
-  },
-)

@@ -3,19 +3,12 @@
  * and references contain only IDs.
  */
 import { flatName, matchesName, qualifiedName } from '@keelson/shared/model'
-import { SCOPED_NAMES_SCHEMA, type StateView, storedSchemaVersions } from '../../state/index.ts'
+import type { StateView } from '../../state/index.ts'
 import type { NamedKind } from './tenancy.ts'
-
-/** Whether all coordinators understand qualified IDs. Until then, new IDs are cluster-wide. */
-export function hasScopedNames(state: StateView): boolean {
-  return storedSchemaVersions(state.cluster.get('info')).written >= SCOPED_NAMES_SCHEMA
-}
 
 /** The ID that a tenant's object of this name has, or would get. */
 export function idFor(state: StateView, kind: NamedKind, tenant: string, name: string): string {
-  const isClusterWide =
-    state.table(kind).get(name)?.meta.tenant === tenant || !hasScopedNames(state)
-
+  const isClusterWide = state.table(kind).get(name)?.meta.tenant === tenant
   return isClusterWide ? name : qualifiedName(tenant, name)
 }
 

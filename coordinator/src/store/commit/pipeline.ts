@@ -23,7 +23,6 @@ import {
   type RecordTypes,
   recordKey,
   type StateView,
-  storedSchemaVersions,
   type Write,
 } from '../../state/index.ts'
 import {
@@ -120,7 +119,7 @@ export function createPipeline(options: PipelineOptions): WritablePipeline {
    * read, is a bad request, not a broken store.
    */
   function encode(writes: readonly Write[]): { operations: Operation[]; sizeBytes: number } {
-    const form = formOf(writes, state)
+    const form = formOf(writes, state, forms)
     const operations = writes.map((item) => operation(item, forms, form))
     return { operations, sizeBytes: checkTransaction({ guards: [], operations }) }
   }
@@ -139,7 +138,7 @@ export function createPipeline(options: PipelineOptions): WritablePipeline {
       return Promise.all([write(writes, operations, strayed), append([entry])]).then(([own]) => own)
     }
 
-    operations.push(operation(entry, forms, formOf(writes, state)))
+    operations.push(operation(entry, forms, formOf(writes, state, forms)))
     return write([...writes, entry], operations, strayed)
   }
 
@@ -239,10 +238,14 @@ export function createPipeline(options: PipelineOptions): WritablePipeline {
   }
 }
 
-/** A transaction's schema version: the cluster's, or the new one if the transaction changes it. */
-function formOf(writes: readonly Write[], state: StateView): number {
+/**
+ * A transaction's schema version: the cluster's, or the new one if the transaction changes it. A
+ * cluster that is being created has none yet.
+ */
+function formOf(writes: readonly Write[], state: StateView, forms: RecordSchemas): number {
   const change = writes.find((write) => write.kind === 'cluster')
-  return storedSchemaVersions(change ? change.value : state.cluster.get('info')).written
+  const info = change ? change.value : state.cluster.get('info')
+  return info?.forms?.written ?? forms.oldestWritable
 }
 
 function operation(write: Write, forms: RecordSchemas, form: number): Operation {

@@ -5,7 +5,7 @@
 import type { AuditEntry, AuditOutcome } from '@keelson/shared/model'
 import type { Clock, Timer } from '@keelson/shared/runtime'
 import type { Command, Decision } from '../../kinds/index.ts'
-import { eventId, storedSchemaVersions, type Write } from '../../state/index.ts'
+import { eventId, type Write } from '../../state/index.ts'
 import type { WritablePipeline } from '../../store/commit/index.ts'
 import { currentCall } from './current-call.ts'
 import {
@@ -17,7 +17,7 @@ import {
 
 /** Appends entries and enforces retention. */
 export interface AuditLog {
-  /** False if the log is disabled, or an older coordinator could not read its records. */
+  /** False if the log is disabled. */
   isActive(): boolean
   lastSequence(): number
   /** Calls recorded in this term. */
@@ -40,7 +40,7 @@ export function startAuditLog(
   clock: Clock,
   retention: AuditRetention,
 ): AuditLog {
-  const { forms, state } = pipeline
+  const { state } = pipeline
   const table = state.table('securityAudit')
   const partitions = new Map<string, AuditEntry[]>()
   const counts = { Succeeded: 0, Denied: 0, Failed: 0 }
@@ -92,9 +92,7 @@ export function startAuditLog(
     return { kind: 'securityAudit', id: eventId(value.sequence), value }
   }
 
-  const isActive = (): boolean =>
-    retention.days > 0 &&
-    forms.has('securityAudit', storedSchemaVersions(state.cluster.get('info')).written)
+  const isActive = (): boolean => retention.days > 0
 
   for (const id of table.sortedIds()) index(table.get(id)!)
 

@@ -25,7 +25,6 @@ import {
   RECORD_KINDS,
   RECORD_SCHEMAS,
   type StateView,
-  storedSchemaVersions,
   type Write,
 } from '../../state/index.ts'
 import { pendingAssignments } from '../assignments.ts'
@@ -62,11 +61,10 @@ const MAX_ROUNDS = 40
 
 /** Encodes a world's records as the store has them. */
 export function saveCluster({ now, state }: Pick<World, 'now' | 'state'>): StoredCluster {
-  const { written } = storedSchemaVersions(state.cluster.get('info'))
   const records = RECORD_KINDS.filter((kind) => kind !== 'event').flatMap((kind) =>
     [...state.table(kind).entries()].map(([id, value]) => [
       `${kind}/${id}`,
-      RECORD_SCHEMAS.encode({ kind, value }, written),
+      RECORD_SCHEMAS.encode({ kind, value }, RECORD_SCHEMAS.newest),
     ]),
   )
 

@@ -1,5 +1,5 @@
 /** Reserves a node and quota for a restored VM while its disks are written, and starts it. */
-import { type Draft, storedSchemaVersions, type VmRecord } from '../../../state/index.ts'
+import type { Draft, VmRecord } from '../../../state/index.ts'
 import { enforceQuotas } from '../../cluster/tenant/quota.ts'
 import { includeDecision, stateAfter } from '../../common/compose.ts'
 import { notPlaceable, refusalOf } from '../../common/refuse.ts'
@@ -9,8 +9,6 @@ import type { RestoreRecord } from '../backup-job/records.ts'
 
 /** Returns why the VM does not fit now. That is no reason to refuse the recovery of its data. */
 export function reserveStart(draft: Draft, name: string, operation: string): string | undefined {
-  if (storedSchemaVersions(draft.state.cluster.get('info')).written < 24) return undefined
-
   return refusalOf(() => {
     const state = stateAfter(draft)
     const vm = draft.get('virtualMachine', name)!

@@ -75,7 +75,11 @@ function createCluster() {
       const next = createClusterState()
       for (const kind of RECORD_KINDS) {
         for (const id of state.table(kind).sortedIds()) {
-          const text = RECORD_SCHEMAS.encode({ kind, value: state.table(kind).get(id) }, 1)
+          const text = RECORD_SCHEMAS.encode(
+            { kind, value: state.table(kind).get(id) },
+            RECORD_SCHEMAS.newest,
+          )
+
           const value = RECORD_SCHEMAS.decode(kind, id, text)
           const revision = 'meta' in value ? (value.meta as ObjectMeta).resourceVersion : 0
           next.apply([{ kind, id, value } as Write], revision)

@@ -65,8 +65,7 @@ export function decideRecordUsage(
  * before the change takes effect.
  */
 export function withUsageCounted(state: StateView, stamp: Stamp, decision: Decision): Decision {
-  // Until the root tenant exists, an older coordinator that cannot read usage records may still
-  // become the leader, so none are written.
+  // In a store of 0.1.0, metering begins once the controller has created the tenants' records.
   if (!state.table('tenant').has(ROOT_TENANT)) return decision
 
   const tenants = new Set(decision.writes.flatMap((write) => billedTenant(state, write) ?? []))

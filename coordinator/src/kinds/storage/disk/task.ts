@@ -4,11 +4,7 @@
  */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { ObservedDiskTask, PhysicalDisk } from '@keelson/shared/model'
-import {
-  canStoreTaskOperations,
-  requireNoConflict,
-  startOperation,
-} from '../../../operations/index.ts'
+import { requireNoConflict, startOperation } from '../../../operations/index.ts'
 import {
   createDraft,
   type DiskTask,
@@ -81,11 +77,7 @@ function startWipeOperation(draft: Draft, task: DiskTask, disk: PhysicalDisk): v
 
   // End the operation of an earlier wipe of this disk that has finished or expired.
   advanceWipe(draft, task)
-
-  // Coordinators before 0.4.0 reject this kind of operation.
-  if (canStoreTaskOperations(draft.state)) {
-    startOperation(draft, 'DiskWipe', diskSubject(task), `wiping ${description}`)
-  }
+  startOperation(draft, 'DiskWipe', diskSubject(task), `wiping ${description}`)
 }
 
 function refuseInUse(state: StateView, node: string, disk: PhysicalDisk): void {

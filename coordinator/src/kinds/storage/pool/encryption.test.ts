@@ -2,7 +2,6 @@ import type { PoolEncryption, StoragePoolSpec } from '@keelson/shared/model'
 import { replayScript } from '@keelson/shared/testing'
 import { expect, it } from 'vitest'
 import { deriveDesiredState } from '../../../nodes/dispatch/index.ts'
-import { RECORD_SCHEMAS } from '../../../state/index.ts'
 import { createDecideScript, createWorld } from '../../../testing/index.ts'
 import { admitPoolSpec } from './admit.ts'
 
@@ -44,9 +43,6 @@ it("withholds an encrypted pool's disks and record from older agents and coordin
   const { disks, encrypted, path } = deriveDesiredState(world.state, 'n1').pools[0]!
   expect([path, disks]).toEqual(['', undefined])
   expect(encrypted).toEqual({ path: 'vault', disks: ['/dev/disk/by-id/ata-sdb'], encryption: TPM })
-
-  const value = world.state.pools.get('n1/vault')
-  expect(() => RECORD_SCHEMAS.encode({ kind: 'pool', value }, 17)).toThrow('no encrypted pool')
 })
 
 it.each([{ allowUnencrypted: true }, { spec: { ...SPEC, encryption: TPM } }])(

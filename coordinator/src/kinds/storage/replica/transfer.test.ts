@@ -2,7 +2,6 @@ import { replayScript } from '@keelson/shared/testing'
 import { beforeEach, describe, expect, it } from 'vitest'
 import { deriveDesiredState } from '../../../nodes/dispatch/index.ts'
 import { planMoves } from '../../../placement/index.ts'
-import { RECORD_SCHEMAS } from '../../../state/index.ts'
 import { createDecideScript, createWorld, helloOf, type World } from '../../../testing/index.ts'
 
 let world: World
@@ -180,11 +179,6 @@ describe('an offline move of an unreplicated volume', () => {
     })
 
     expect(moves[0]).toMatchObject({ kind: 'Replica', fromNode: 'n1', toNode: 'n2' })
-  })
-
-  it('cannot be written in the record format of release 0.2.0: encoding the volume fails', async () => {
-    await run(MOVE)
-    expect(() => RECORD_SCHEMAS.encode({ kind: 'volume', value: volume() }, 13)).toThrow('move of')
   })
 })
 

@@ -8,7 +8,6 @@ import {
 } from '@keelson/shared/model'
 import {
   advanceOperation,
-  canStoreTaskOperations,
   copyTimeMs,
   endOperation,
   externalStep,
@@ -126,17 +125,13 @@ export function startExport(draft: Draft, volume: Volume, image?: string): Volum
   }
 
   draft.put('volumeExport', uid, record)
-
-  // Coordinators before 0.4.0 reject this kind of operation, so it is omitted during an upgrade.
-  if (canStoreTaskOperations(state)) {
-    startOperation(
-      draft,
-      'VolumeExport',
-      volumeSubject(volume),
-      record.message,
-      OPERATION_PREFIX + uid,
-    )
-  }
+  startOperation(
+    draft,
+    'VolumeExport',
+    volumeSubject(volume),
+    record.message,
+    OPERATION_PREFIX + uid,
+  )
 
   return record
 }

@@ -40,7 +40,7 @@ export function reinstallCloudInit(
   }
 
   const base = spec.cloudInit ?? { sshKeys: savedKeys(state, vm), userData: '' }
-  const defaults = installsGuestAgentByDefault(state, image) ? { installGuestAgent: true } : {}
+  const defaults = installsGuestAgentByDefault(image) ? { installGuestAgent: true } : {}
   const cloudInit = applyOverrides({ ...defaults, ...base }, image, request)
   requireSeedFits(state, status.node, { ...vm, spec: { ...spec, cloudInit } })
   return cloudInit

@@ -1,6 +1,5 @@
 /** Installs the QEMU guest agent in a new guest, through cloud-init's vendor data. */
 import type { Image } from '@keelson/shared/model'
-import { type StateView, storedSchemaVersions } from '../../../state/index.ts'
 
 /**
  * A script, because `packages` or `runcmd` in user data would replace those of a cloud-config.
@@ -37,14 +36,7 @@ else
 fi
 `
 
-/** The first schema version that can store a VM's `installGuestAgent` setting. */
-const GUEST_AGENT_SCHEMA_VERSION = 22
-
 /** Whether VMs from this image get the QEMU guest agent by default. Only catalog images do. */
-export function installsGuestAgentByDefault(state: StateView, image: Image | undefined): boolean {
-  // During an upgrade the setting cannot be stored yet, and a default must not fail the request.
-  return (
-    Boolean(image?.spec.catalog) &&
-    storedSchemaVersions(state.cluster.get('info')).written >= GUEST_AGENT_SCHEMA_VERSION
-  )
+export function installsGuestAgentByDefault(image: Image | undefined): boolean {
+  return Boolean(image?.spec.catalog)
 }

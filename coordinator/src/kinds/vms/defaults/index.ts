@@ -220,7 +220,7 @@ function completeCloudInit(
     requested?.installGuestAgent ??
     fill(
       'guestAgent',
-      (isLibvirt && installsGuestAgentByDefault(state, image)) || undefined,
+      (isLibvirt && installsGuestAgentByDefault(image)) || undefined,
       storedCloudInit?.installGuestAgent,
     )
 

@@ -15,7 +15,6 @@ import {
   type Relocation,
   type ReservedSpace,
   type StateView,
-  storedSchemaVersions,
 } from '../../../state/index.ts'
 import { stateAfter } from '../../common/compose.ts'
 import { notPlaceable } from '../../common/refuse.ts'
@@ -27,9 +26,6 @@ import { volumeOf } from '../../storage/volume/writers.ts'
 import type { VmFromVolumes } from '../vm/from-volumes.ts'
 import { needsPlacement } from '../vm/phase.ts'
 import { placeNewVm } from '../vm/place.ts'
-
-/** The first schema version whose coordinators wait for a clone's disks to move. */
-const RELOCATION_SCHEMA_VERSION = 20
 
 /**
  * Plans the node of a clone and the pools to which its volumes move. The volumes start in the pools
@@ -44,11 +40,6 @@ export function planRelocation(
   isClassChosen: boolean,
 ): Relocation | undefined {
   const { stamp, state } = draft
-  // An older coordinator would start the VM before its disks have arrived.
-  if (storedSchemaVersions(state.cluster.get('info')).written < RELOCATION_SCHEMA_VERSION) {
-    return undefined
-  }
-
   const { nodes } = spec.rules
   const request = { name, labels, tenant, stamp }
   const volumes = ownedVolumes.map((id) => draft.get('volume', id)!)

@@ -78,7 +78,9 @@ describe('a VM with eight disks of four replicas each', () => {
     const stamp = world.stamp('web')
     const fields = { name: 'web', keepVolumes: false }
     const gone = world.decide({ type: 'DeleteVirtualMachine', stamp, ...fields })
-    expect(gone.writes.length).toBe(9 + 9 + 4)
+
+    // A former name is recorded only if the transaction has room for it.
+    expect(gone.writes.filter(({ kind }) => kind !== 'formerName').length).toBe(9 + 9 + 4)
 
     // One transaction is still enough if each volume has eight replicas on separate nodes, a
     // tiebreaker, and a moving replica whose operation ends with an event.
