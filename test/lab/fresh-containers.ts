@@ -32,8 +32,10 @@ export const DETACH = `systemctl stop keelson-agent || true
   find /mnt -type f -exec losetup -nO NAME -j {} ';' | xargs -r losetup -d`
 
 /** Runs a build script of the checkout, and returns the path that it prints. */
-export function build(script: string): string {
-  return execFileSync(resolve(import.meta.dirname, '../..', script), { encoding: 'utf8' }).trim()
+export function build(script: string, ...args: readonly string[]): string {
+  return execFileSync(resolve(import.meta.dirname, '../..', script), args, {
+    encoding: 'utf8',
+  }).trim()
 }
 
 /** Boots the servers, with the packages of `image/fresh` as their only APT source. */

@@ -1,24 +1,26 @@
 /**
- * Upgrades a one-node cluster from another checkout to this one while a real guest runs:
- * `node test/released/upgrade.ts CHECKOUT`. It needs what the part "guests" needs.
+ * Upgrades a one-node cluster from the previous release to this checkout while a real guest runs:
+ * `node test/released/upgrade.ts`. It needs what the part "guests" needs.
  */
+
 import assert from 'node:assert/strict'
 import { rm, symlink } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import { RECORD_SCHEMAS } from '../../coordinator/src/state/index.ts'
+import { build } from '../lab/fresh-containers.ts'
 import { startGuestCluster } from '../machines/host.ts'
 import { askerOf, untilPhase } from '../machines/life.ts'
 import { temporaryDirectory, until } from '../programs/index.ts'
 
-assert(process.argv[2], 'usage: node test/released/upgrade.ts CHECKOUT')
-const OLD = resolve(process.argv[2])
+const OLD = build('test/lab/image/previous-checkout')
 const NEW = resolve(import.meta.dirname, '../..')
 
 await using programs = await temporaryDirectory()
 
 async function install(program: string, checkout: string): Promise<void> {
   await rm(join(programs.path, program), { force: true })
-  await symlink(join(checkout, program), join(programs.path, program))
+  const path = join(checkout, program === 'keelson' ? '' : 'deploy/bin', program)
+  await symlink(path, join(programs.path, program))
 }
 
 for (const program of ['keelson', 'keelson-agent', 'keelson-coordinator']) {

@@ -1,5 +1,8 @@
-/** Apps that release 0.4.0 created keep their passwords and data through a Helm upgrade. */
+/** Apps of the previous release keep their passwords and data through a Helm upgrade. */
+
+import { PREVIOUS_RELEASE } from '@keelson/shared/model'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { build } from '../../lab/fresh-containers.ts'
 import { installTools } from '../../suites/packages.ts'
 import {
   addImage,
@@ -16,7 +19,7 @@ import { mariaDbClient } from './apps/mariadb.ts'
 import { installMariaDb, lacksMariaDb } from './apps/mariadb-operator.ts'
 import { postgresClient } from './apps/postgres.ts'
 import { installRabbitMq } from './apps/rabbitmq.ts'
-import { addRedisOperatorImage, installRedis } from './apps/redis.ts'
+import { installRedis } from './apps/redis.ts'
 import { disableLeaderElection } from './apps/suite.ts'
 import {
   createTenant,
@@ -29,22 +32,19 @@ import {
 } from './apps/tenant.ts'
 import { TRAEFIK } from './services/ingress.ts'
 import { updateTenant } from './services/tenants.ts'
-import { lacksParts, suppliedPart } from './supplied-parts.ts'
+import { lacksParts } from './supplied-parts.ts'
 
-const TITLE = 'an upgrade from 0.4.0'
-const RELEASE = 'keelson-0.4.0'
+const TITLE = `an upgrade from ${PREVIOUS_RELEASE.version}`
 const PARTS = [
-  RELEASE,
   ...CNPG_PARTS,
   'kafka',
   'strimzi',
   'redis-operator',
-  'redis-operator-spotahome',
   'rabbitmq-cluster-operator',
   'rabbitmq-topology-operator',
 ]
 
-/** What 0.4.0 pins, and the base image that its PostgreSQL keeps, by the image that is built. */
+/** What that release pins, and the base image that its PostgreSQL keeps, by the image that is built. */
 const OTHER_TAGS: Readonly<Record<string, readonly string[]>> = {
   'ghcr.io/cloudnative-pg/postgresql': ['15.15', '15.19-standard-bullseye'],
   'docker.io/library/mariadb': ['11.8.5'],
@@ -98,7 +98,6 @@ const APPS = [
   {
     kind: 'Redis',
     spec: SERVER,
-    // Only the new operator can add this replica.
     change: { replicas: 2 },
     write: () => redis('SET', 'fruit', 'apple'),
     read: () => redis('GET', 'fruit'),
@@ -143,14 +142,29 @@ describe.skipIf(lacksMariaDb(TITLE) || lacksParts(TITLE, ...PARTS))(TITLE, () =>
   beforeAll(async () => {
     installTools(['test/kubernetes/operators'])
     node = await startNode()
-    await installKeelson(node, suppliedPart(RELEASE))
+    await installKeelson(node, build('test/lab/image/previous-checkout'))
     await disableLeaderElection(node)
     tenant = await createTenant(node)
     await updateTenant(node, NAMESPACE, { ingress: true })
 
-    await installRedis(node, 'redis-operator-spotahome')
+    // Apps from before 0.5.0 keep ingress-nginx, and ZooKeeper, which Kafka finds by its claim.
+    const ingress = testApp(() => tenant, 'Ingress', 'ingress')
+    await ingress.reaches(/./)
+    await ingress.apply({ controller: 'nginx' }, /./)
+    await node.apply({
+      apiVersion: 'v1',
+      kind: 'PersistentVolumeClaim',
+      metadata: { name: 'data-kafka-old-zookeeper-0', namespace: NAMESPACE },
+      spec: { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: SERVER.size } } },
+    })
 
-    for (const install of [installCloudNativePg, installMariaDb, installRabbitMq, installKafka]) {
+    for (const install of [
+      installRedis,
+      installCloudNativePg,
+      installMariaDb,
+      installRabbitMq,
+      installKafka,
+    ]) {
       await install(node)
     }
 
@@ -165,23 +179,20 @@ describe.skipIf(lacksMariaDb(TITLE) || lacksParts(TITLE, ...PARTS))(TITLE, () =>
   })
   afterAll(() => node?.[Symbol.asyncDispose]())
 
-  it.concurrent.each(APPS)('writes to $kind under 0.4.0', async ({ kind, spec, write }) => {
+  it.concurrent.each(APPS)('writes to $kind before the upgrade', async ({ kind, spec, write }) => {
     await appOf(kind).apply(spec, /./)
     await eventually(write).toMatch(/^(OK)?$/)
   })
 
-  it("the upgrade from 0.4.0 changes no app's password or volume", async () => {
+  it("the upgrade changes no app's password or volume", async () => {
     const before = await credentialsAndVolumes()
     await addKeelsonImages(node)
     await upgradeChart(node, '--wait')
 
     const images = ['pods', '-A', '-ojsonpath={.items[*].spec.containers[*].image}']
     await eventually(() => node.kubectl('get', ...images)).toEqual(
-      expect.not.stringMatching(/keelson-\w+:0\.4\.0/),
+      expect.not.stringMatching(`keelson-\\w+:${PREVIOUS_RELEASE.version}`),
     )
-
-    await addRedisOperatorImage(node)
-    await node.kubectl('delete', 'pods', '--all', '-n', 'cozy-redis-operator')
 
     // A new generation shows that the upgraded layer has reconciled the app.
     await Promise.all(

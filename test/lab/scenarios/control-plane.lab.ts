@@ -1,10 +1,13 @@
 /** The control plane's life on real systemd, sshd and etcd, in containers. */
+
 import { execFileSync } from 'node:child_process'
 import { appendFile, copyFile, cp, readFile, writeFile } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { RECORD_SCHEMAS } from '@keelson/coordinator/state'
+import { PREVIOUS_RELEASE } from '@keelson/shared/model'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import manifest from '../../../package.json' with { type: 'json' }
 import { type CommandResult, type Containers, startContainers } from '../containers.ts'
 
 const ROOT = resolve(import.meta.dirname, '../../..')
@@ -258,7 +261,7 @@ describe('a single coordinator and a node from the packages of the last release'
     await refused('cluster upgrade --no-agents --release broken.tgz', /was rolled back/)
 
     const result = JSON.parse(await keelson('cluster upgrade --release this.tgz -o json'))
-    expect(result.version).not.toBe('0.3.0')
+    expect(result.version).toBe(manifest.version)
     expect(result.nodes).toEqual(['n'])
     expect(await guests()).toBe(guest)
   })
@@ -276,7 +279,7 @@ describe('a single coordinator and a node from the packages of the last release'
   })
 
   it('shut down and start in any order', async () => {
-    // A shutdown needs the new schema, which follows a minute after the coordinators have settled.
+    // The new schema follows a minute after the coordinators have settled.
     await expect
       .poll(async () => JSON.parse(await keelson('cluster status -o json')).status.recordForm)
       .toBe(RECORD_SCHEMAS.newest)
@@ -315,7 +318,9 @@ describe('coordinators of the last release on a hand-made etcd', () => {
     const { leader } = JSON.parse(await keelson('cluster status -o json')).status
     const result = JSON.parse(await keelson('cluster upgrade --release this.tgz -o json'))
     expect(`${result.servers[1]}:7443`).toBe(leader)
-    expect(await keelson('cluster coordinator list')).not.toMatch(/0\.3\.0|down/)
+    expect(await keelson('cluster coordinator list')).not.toMatch(
+      new RegExp(` ${PREVIOUS_RELEASE.version} |down`),
+    )
     await refused(`cluster coordinator remove ${leader} --yes`, /set up by hand/)
   })
 })

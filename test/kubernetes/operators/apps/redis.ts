@@ -40,14 +40,9 @@ async function blockPod({ node }: Tenant, name: string): Promise<AsyncDisposable
   }
 }
 
-/** Imports a supplied program as the operator's image. */
-export function addRedisOperatorImage(node: TestNode, part = 'redis-operator'): Promise<void> {
-  return addImage(node, partImage(OPERATOR, part))
-}
-
 /** Installs the operator and the images that it uses. */
-export async function installRedis(node: TestNode, part?: string): Promise<void> {
-  await addRedisOperatorImage(node, part)
+export async function installRedis(node: TestNode): Promise<void> {
+  await addImage(node, partImage(OPERATOR, 'redis-operator'))
   await addImage(node, {
     name: 'docker.io/library/redis:8.4.8-alpine',
     suite: 'trixie',

@@ -837,8 +837,7 @@ export type AuditServiceService = typeof AuditServiceService;
 export const AuditServiceService = {
   /**
    * Lists entries, oldest first, the newest page by default. A tenant's token sees the calls of
-   * that tenant and its descendants. FAILED_PRECONDITION if the log is disabled, or until all
-   * coordinators are upgraded.
+   * that tenant and its descendants. FAILED_PRECONDITION if the log is disabled.
    */
   listAuditEntries: {
     path: "/keelson.v1.AuditService/ListAuditEntries" as const,
@@ -856,8 +855,7 @@ export const AuditServiceService = {
 export interface AuditServiceServer extends UntypedServiceImplementation {
   /**
    * Lists entries, oldest first, the newest page by default. A tenant's token sees the calls of
-   * that tenant and its descendants. FAILED_PRECONDITION if the log is disabled, or until all
-   * coordinators are upgraded.
+   * that tenant and its descendants. FAILED_PRECONDITION if the log is disabled.
    */
   listAuditEntries: handleUnaryCall<ListAuditEntriesRequest, ListAuditEntriesResponse>;
 }
@@ -865,8 +863,7 @@ export interface AuditServiceServer extends UntypedServiceImplementation {
 export interface AuditServiceClient extends Client {
   /**
    * Lists entries, oldest first, the newest page by default. A tenant's token sees the calls of
-   * that tenant and its descendants. FAILED_PRECONDITION if the log is disabled, or until all
-   * coordinators are upgraded.
+   * that tenant and its descendants. FAILED_PRECONDITION if the log is disabled.
    */
   listAuditEntries(
     request: ListAuditEntriesRequest,
