@@ -96,7 +96,7 @@ reference: node_modules/.installed ## Generate the pages of docs/reference that 
 	node test/docs/reference/main.ts
 
 freeze: node_modules/.installed ## Record this version's API, stored data and responses as a release baseline
-	node test/released/record.ts . test/released/$$(./keelson-coordinator --version)
+	node test/released/record.ts . test/released/$$(deploy/bin/keelson-coordinator --version)
 	cd proto && buf build --exclude-source-info -o released.binpb
 
 .PHONY: package deb image provider
