@@ -1,17 +1,18 @@
 /** Tenant-scoped names with the store of 0.2.0. */
+
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { gunzipSync } from 'node:zlib'
+import { PREVIOUS_RELEASE } from '@keelson/shared/model'
 import { expect, it } from 'vitest'
 import { OWNED_KINDS } from '../../coordinator/src/kinds/index.ts'
 import { deriveDesiredState } from '../../coordinator/src/nodes/dispatch/index.ts'
-import { RECORD_SCHEMAS } from '../../coordinator/src/state/index.ts'
 import { createMemoryStore, readAll, restoreBackup } from '../../coordinator/src/store/index.ts'
 import { temporaryDirectory } from '../programs/index.ts'
 import { type Records, startCluster } from '../requests/cluster.ts'
 import { network, nic, vm } from '../requests/examples.ts'
 
-/** The recorded cluster, as it is once all coordinators are upgraded. */
+/** The recorded cluster, with upgraded agents. The first term raises its schema version. */
 async function upgradedRecords(): Promise<Records> {
   await using directory = await temporaryDirectory()
   const path = join(directory.path, 'backup')
@@ -23,10 +24,13 @@ async function upgradedRecords(): Promise<Records> {
   const store = createMemoryStore()
   await restoreBackup(path, store)
 
-  const records = new Map((await readAll(store, '')).records.map(({ key, value }) => [key, value]))
-  const info = JSON.parse(records.get('cluster/info')!)
-  info.r.forms.written = RECORD_SCHEMAS.newest
-  return records.set('cluster/info', JSON.stringify(info))
+  const { records } = await readAll(store, '')
+  return new Map(
+    records.map(({ key, value }) => [
+      key,
+      value.replace(/(?<="agentVersion":")[\d.]+/, PREVIOUS_RELEASE.version),
+    ]),
+  )
 }
 
 it('resource and device names from 0.2.0 still refer to the same objects after another tenant uses the same names', async () => {
