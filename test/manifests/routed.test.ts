@@ -58,9 +58,12 @@ it('"floating-ip list" with -o name or -o json omits floating IPs that are defin
 })
 
 it('releases a routed prefix if a manifest unsets its source', async () => {
-  await cluster.ok('apply', MANIFEST.replace('name: web', 'name: spare'))
+  await cluster.ok(
+    'apply',
+    MANIFEST.replace('name: web', 'name: spare').replaceAll('10.3.', '10.4.'),
+  )
   expect(await subnetsOf('spare')).toHaveLength(2)
 
   await cluster.ok('apply', 'network: { meta: { name: spare }, spec: { ipv6From: null } }')
-  expect(await subnetsOf('spare')).toEqual(['10.3.0.0/24'])
+  expect(await subnetsOf('spare')).toEqual(['10.4.0.0/24'])
 })

@@ -13,12 +13,17 @@ export function withKeptFields<T extends object>(
   requested: T,
   stored: object | undefined,
 ): T {
-  let spec: unknown = requested
+  let completed: unknown = requested
   for (const path of KEPT_IF_OMITTED[type] ?? []) {
-    spec = keep(spec, stored, path.split('.'), CLEARED_BY_EMPTY[type]?.includes(path) ?? false)
+    completed = keep(
+      completed,
+      stored,
+      path.split('.'),
+      CLEARED_BY_EMPTY[type]?.includes(path) ?? false,
+    )
   }
 
-  return spec as T
+  return completed as T
 }
 
 function keep(
