@@ -1,6 +1,6 @@
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { Node, NodePhase } from '@keelson/shared/api'
+import { Node, NodePhase, PlanMaintenanceResponse } from '@keelson/shared/api'
 import { freePort } from '@keelson/shared/testing'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { createFakeCluster, type FakeCluster, sampleNode } from '../../testing/index.ts'
@@ -39,6 +39,7 @@ describe('node reboot', () => {
             return { node: Node.fromPartial({ ...sampleNode(name), status: { phase } }) }
           },
           checkReboot: async () => ({ safe: true, reasons: [] }),
+          planMaintenance: async () => PlanMaintenanceResponse.fromPartial({}),
         },
       }
 
@@ -49,7 +50,7 @@ describe('node reboot', () => {
         'NODE  RESULT  FOUND',
         expect.stringContaining(`n1    fails   no ssh connection to 127.0.0.1 port ${port}`),
         'n2    fails   offline: bring it back first',
-        ...(flag ? ['Dry run: nothing was changed.'] : []),
+        ...(flag ? [expect.stringContaining('0 steps'), 'Dry run: nothing was changed.'] : []),
         'error: n1, n2 cannot be rebooted now; nothing was done to any node',
         expect.stringContaining('  n1: no ssh connection'),
         '  n2: offline: bring it back first',

@@ -100,8 +100,10 @@ it('"usage show" prints a table by default, and CSV with --csv', async () => {
   }
   expect((await cluster.run('usage show')).stdout).toMatch(/^shop +2026-12-24 +48.00 +96.50/m)
   expect((await cluster.run('usage show shop --csv')).stdout).toBe(
-    'tenant,day,cpuHours,memoryGibHours,storageGibHours:gold,storageGibHours,snapshotGibHours\r\n' +
-      'shop,2026-12-24,48,96.5,240,24,0\r\n',
+    'tenant,day,cpuHours,memoryGibHours,storageGibHours:gold,storageGibHours,snapshotGibHours,' +
+      'externalAddressHours,backupGibHours,sentBytes,receivedBytes,externalSentBytes,' +
+      'externalReceivedBytes\r\n' +
+      'shop,2026-12-24,48,96.5,240,24,0,0,0,0,0,0,0\r\n',
   )
 })
 
@@ -112,8 +114,8 @@ it('"usage show --csv" puts the network traffic column after all storage class c
 
   cluster.services = { tenants: { listTenantUsage: async () => ({ usage, nextPageToken: '' }) } }
   const [header, first] = (await cluster.run('usage show --csv')).stdout.split('\r\n')
-  expect(header).toMatch(/,storageGibHours:slow,sentBytes$/)
-  expect(first).toBe('gold,,0,0,1,0,,1073741824')
+  expect(header).toMatch(/,storageGibHours:slow,externalAddressHours,backupGibHours,sentBytes,/)
+  expect(first).toBe('gold,,0,0,1,0,,0,0,1073741824,0,0,0')
 })
 
 it('"tenant delete --cascade" deletes the previewed tenant only after the user has typed its name', async () => {
