@@ -150,7 +150,7 @@ it('explains in one line what an installation from git requires when Node.js is 
   })
 })
 
-it.each(['keelson', 'keelson-agent', 'keelson-sim-agent', 'keelson-coordinator'])(
+it.each(['keelson', 'keelson-sim-agent', 'deploy/bin/keelson-agent', 'deploy/bin/keelson-coordinator'])(
   'starts the real %s from a bundle',
   async (program) => {
     const NODE_OPTIONS = '--import=data:text/javascript,console.log(process.argv[1]);process.exit()'

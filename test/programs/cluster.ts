@@ -7,7 +7,7 @@ import { isCode } from '@keelson/shared/errors'
 import { createChannel } from '@keelson/shared/grpc'
 import { freePort } from '@keelson/shared/testing'
 import { execute, type Ran } from './execute.ts'
-import { access, type Program, start, temporaryDirectory, until } from './processes.ts'
+import { access, type Program, programPath, start, temporaryDirectory, until } from './processes.ts'
 
 const ROOT = resolve(import.meta.dirname, '../..')
 const POLL_INTERVAL_MS = 250
@@ -92,7 +92,7 @@ export async function createCluster(options: ClusterOptions = {}): Promise<Clust
   const joinFlags = [`--server=${servers.join()}`, `--join-token-file=${path('token')}`]
 
   function run(name: string, flags: string[], environment?: Environment): Program {
-    const program = start(join(programs, name), ['run', '--log-level=warn', ...flags], environment)
+    const program = start(programPath(name, programs), ['run', '--log-level=warn', ...flags], environment)
     // A graceful stop would wait for an etcd that the test has paused or killed.
     return cleanup.adopt(program, () => program.stop(options.etcd ? 'SIGKILL' : 'SIGTERM'))
   }

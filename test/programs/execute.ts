@@ -1,8 +1,6 @@
 /** Runs a program to its end. */
 import { execFile } from 'node:child_process'
-import { join, resolve } from 'node:path'
-
-const ROOT = resolve(import.meta.dirname, '../..')
+import { programPath } from './processes.ts'
 
 /** What a command printed and how it ended. */
 export interface Ran {
@@ -13,16 +11,15 @@ export interface Ran {
   json(): any
 }
 
-/** Runs a program of the root with an environment of its own. */
+/** Runs a program of this checkout with an environment of its own. */
 export function execute(
   program: string,
   args: readonly string[],
   env: Record<string, string>,
 ): Promise<Ran> {
-  const file = program.startsWith('/') ? program : join(ROOT, program)
   return new Promise((resolve) => {
     execFile(
-      file,
+      programPath(program),
       [...args],
       { env: { PATH: process.env.PATH, HOME: '/nonexistent', ...env }, maxBuffer: 2 ** 26 },
       (error, stdout, stderr) => {

@@ -1,4 +1,5 @@
 /** Starts the project's programs in a directory of their own, looks at them, and stops them. */
+import { existsSync } from 'node:fs'
 import { type ChildProcess, spawn } from 'node:child_process'
 import { mkdtemp, readFile, rm } from 'node:fs/promises'
 import type { Socket } from 'node:net'
@@ -47,7 +48,13 @@ export async function temporaryDirectory(): Promise<TemporaryDirectory> {
   return { path, [Symbol.asyncDispose]: () => rm(path, { recursive: true, force: true }) }
 }
 
-/** Starts a program of the repository's root, a TypeScript file, or what is at an absolute path. */
+/** The path of a program in a checkout, or in a directory of installed programs. */
+export function programPath(program: string, directory = ROOT): string {
+  const launcher = resolve(directory, 'deploy/bin', program)
+  return existsSync(launcher) ? launcher : resolve(directory, program)
+}
+
+/** Starts a program of this checkout, a TypeScript file, or what is at an absolute path. */
 export function start(
   command: string,
   args: readonly string[],
@@ -55,7 +62,7 @@ export function start(
 ): Program {
   const script = command.endsWith('.ts')
   const child = spawn(
-    script ? process.execPath : resolve(ROOT, command),
+    script ? process.execPath : programPath(command),
     script ? [join(ROOT, command), ...args] : [...args],
     {
       env: { ...process.env, ...environment },

@@ -77,7 +77,7 @@ async function inEtcd(checkout: string, from: string) {
   await cp(from, cluster.dataOf(0), { recursive: true })
 
   const store = ['--data', cluster.dataOf(0), '--store', `etcd://${etcd.endpoint}`]
-  execFileSync(join(checkout, 'keelson-coordinator'), ['migrate', ...store])
+  execFileSync(join(checkout, 'deploy/bin/keelson-coordinator'), ['migrate', ...store])
 
   // Without other servers, only a leader writes the context.
   const coordinator = cluster.startCoordinator(0, '--servers=')
