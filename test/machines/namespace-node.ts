@@ -68,7 +68,14 @@ export async function startNamespaceNode(): Promise<NamespaceNode> {
     execute('/usr/bin/nsenter', ['--all', `--target=${host.pid}`, ...command], env)
 
   const serve = (name: string, ...flags: string[]) => {
-    const command = [join(ROOT, `deploy/bin/keelson-${name}`), 'run', '--data', path(name), ...flags]
+    const command = [
+      join(ROOT, `deploy/bin/keelson-${name}`),
+      'run',
+      '--data',
+      path(name),
+      ...flags,
+    ]
+
     host.run('sh', '-c', '"$@" >"$0.log" 2>&1 & echo $! >"$0.pid"', path(name), ...command)
   }
 

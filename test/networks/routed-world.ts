@@ -20,7 +20,6 @@ import {
   type RouterSpec,
   type Subnet,
 } from '@keelson/shared/model'
-import { ROUTED_NETWORKS } from '@keelson/shared/node-items'
 import { RECORD_SCHEMAS } from '../../coordinator/src/state/index.ts'
 
 /** The nodes that have the external network's bridge. Their tunnel addresses end in 1 and 2. */
@@ -138,7 +137,7 @@ export function createRoutedWorld({ hasAddresses = false } = {}): RoutedWorld {
   const forms = { written: RECORD_SCHEMAS.newest, oldest: RECORD_SCHEMAS.newest }
   run('SetRecordForms', 'forms', { forms })
 
-  for (const node of state.nodes.sortedIds()) world.hello(node, [ROUTED_NETWORKS, 'bgp'])
+  for (const node of state.nodes.sortedIds()) world.hello(node, ['bgp'])
 
   for (const [index, node] of GATEWAYS.entries()) {
     run('RecordInventory', node, {

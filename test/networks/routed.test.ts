@@ -191,17 +191,6 @@ describe('a routed prefix', () => {
       'which SLAAC would not give it',
     )
   })
-
-  it('is refused until all agents are upgraded, because older agents would leave its VMs unprotected', () => {
-    world.hello(SECOND, [])
-    expect(() => world.network('lan', LAN)).toThrow('until the agents of all nodes are upgraded')
-  })
-
-  it('prevents VMs of its network from being placed on a node whose agent was downgraded', () => {
-    world.network('lan', LAN)
-    world.hello(SECOND, [])
-    expect(() => world.vm('web', SECOND, ['lan'])).toThrow('cannot be placed')
-  })
 })
 
 describe('static routes', () => {

@@ -150,11 +150,13 @@ it('explains in one line what an installation from git requires when Node.js is 
   })
 })
 
-it.each(['keelson', 'keelson-sim-agent', 'deploy/bin/keelson-agent', 'deploy/bin/keelson-coordinator'])(
-  'starts the real %s from a bundle',
-  async (program) => {
-    const NODE_OPTIONS = '--import=data:text/javascript,console.log(process.argv[1]);process.exit()'
-    const { stdout } = await run(join(ROOT, program), { env: { ...env, NODE_OPTIONS } })
-    expect(stdout).toMatch(/\/main\.js\n$/)
-  },
-)
+it.each([
+  'keelson',
+  'keelson-sim-agent',
+  'deploy/bin/keelson-agent',
+  'deploy/bin/keelson-coordinator',
+])('starts the real %s from a bundle', async (program) => {
+  const NODE_OPTIONS = '--import=data:text/javascript,console.log(process.argv[1]);process.exit()'
+  const { stdout } = await run(join(ROOT, program), { env: { ...env, NODE_OPTIONS } })
+  expect(stdout).toMatch(/\/main\.js\n$/)
+})

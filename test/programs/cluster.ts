@@ -92,7 +92,12 @@ export async function createCluster(options: ClusterOptions = {}): Promise<Clust
   const joinFlags = [`--server=${servers.join()}`, `--join-token-file=${path('token')}`]
 
   function run(name: string, flags: string[], environment?: Environment): Program {
-    const program = start(programPath(name, programs), ['run', '--log-level=warn', ...flags], environment)
+    const program = start(
+      programPath(name, programs),
+      ['run', '--log-level=warn', ...flags],
+      environment,
+    )
+
     // A graceful stop would wait for an etcd that the test has paused or killed.
     return cleanup.adopt(program, () => program.stop(options.etcd ? 'SIGKILL' : 'SIGTERM'))
   }

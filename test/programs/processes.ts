@@ -1,6 +1,7 @@
 /** Starts the project's programs in a directory of their own, looks at them, and stops them. */
-import { existsSync } from 'node:fs'
+
 import { type ChildProcess, spawn } from 'node:child_process'
+import { existsSync } from 'node:fs'
 import { mkdtemp, readFile, rm } from 'node:fs/promises'
 import type { Socket } from 'node:net'
 import { tmpdir } from 'node:os'

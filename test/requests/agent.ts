@@ -85,14 +85,9 @@ const CAPABILITIES = [
   'network',
   'bridge',
   'image',
-  'image-sandbox',
   'machine',
   'machine-move',
   'backupJob',
-  'machine-tuning',
-  'machine-imported-hardware',
-  'machine-pause',
-  'routed-networks',
 ]
 
 const LINKS = [
@@ -197,7 +192,6 @@ export function createTestAgent(
         replication: { ...drbdOf(node, drbd), address: `198.51.100.1${node.slice(1)}` },
         cpuCount: 64,
         memoryBytes: 2 ** 37,
-        takesDeltas: true,
         opensConsoles: true,
         ...(capabilities.includes('transfer') && { transferAddress: '198.18.0.1' }),
         ...news,

@@ -19,7 +19,7 @@ export * from './decode.ts'
 export * from './failover-timers.ts'
 export type { ImageVolume } from './image.ts'
 export type { MigrationOrder } from './migration.ts'
-export { type DhcpSpec, type NetworkSpec, ROUTED_NETWORKS, type SubnetSpec } from './network.ts'
+export type { DhcpSpec, NetworkSpec, SubnetSpec } from './network.ts'
 export type { PortSpec } from './port.ts'
 export type {
   ItemKind,
@@ -41,18 +41,14 @@ export {
   addressBitsFor,
   type InterfaceSpec,
   VM_HARDWARE_VERSION,
-  VM_IMPORTED_HARDWARE,
-  VM_TUNING,
   type VmBinding,
   type VmDiskSpec,
   type VmLayout,
   type VmState,
 } from './vm.ts'
-export {
-  DISK_COPY_CAPABILITY,
-  type DiskCopyOrder,
-  type DiskCopyStatus,
-  SPARSE_COPY_CAPABILITY,
+export type {
+  DiskCopyOrder,
+  DiskCopyStatus,
 } from './volume-copy.ts'
 export { IMPORT_CHUNK } from './volume-import.ts'
 export { mtuInsideWireguard, WIREGUARD_PORT } from './wireguard.ts'

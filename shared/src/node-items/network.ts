@@ -16,9 +16,6 @@ import {
   physicalNetwork,
 } from './fields.ts'
 
-/** The capability of agents that filter routed IPv6 and sources, and know static routes. */
-export const ROUTED_NETWORKS = 'routed-networks'
-
 const dhcp = v.object({
   leaseSeconds: integer(60, 2 ** 31),
   dnsServers: v.array(ipAddress),

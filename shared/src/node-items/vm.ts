@@ -189,12 +189,6 @@ export type VmLayout = Infer<typeof layout>
 /** The CPUs, NUMA nodes and PCI devices that a running guest holds. */
 export type VmBinding = Infer<typeof binding>
 
-/** Capability of agents that apply limits, interface models and Windows settings. */
-export const VM_TUNING = 'machine-tuning'
-
-/** Capability of agents that apply an SMBIOS UUID and sector sizes. */
-export const VM_IMPORTED_HARDWARE = 'machine-imported-hardware'
-
 /** The virtual hardware of new VMs. A VM keeps the version that it was created with. */
 export const VM_HARDWARE_VERSION = 2
 

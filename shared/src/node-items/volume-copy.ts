@@ -5,12 +5,6 @@ import { type Infer, integer, text } from './fields.ts'
 const uid = text('UID', /^[\w-]{1,64}$/)
 const storageName = text('volume name', /^[a-z\d][a-z\d._-]{0,252}$/i)
 
-/** Capability of agents that copy the disks of running VMs. */
-export const DISK_COPY_CAPABILITY = 'machine-disk-copy'
-
-/** Capability of agents that obey `isSparse`. */
-export const SPARSE_COPY_CAPABILITY = 'machine-sparse-copy'
-
 /** The copy fails rather than allocate more than this. Absent for no limit. */
 const limitBytes = v.optional(integer(0))
 

@@ -17,7 +17,6 @@ import {
   NO_METRICS,
   NO_RULES,
 } from '@keelson/shared/model'
-import { ROUTED_NETWORKS } from '@keelson/shared/node-items'
 
 const NODE = 'n0'
 
@@ -29,11 +28,7 @@ export function sampleTerm(): Term {
 
   const hypervisor = { accelerator: 'kvm', problem: '', cpuModels: [], cpuFeatures: [] }
   for (const [index, node] of world.state.nodes.sortedIds().entries()) {
-    const hello = helloOf(node, {
-      itemKinds: [ROUTED_NETWORKS],
-      ...(node === NODE && { hypervisor }),
-    })
-
+    const hello = helloOf(node, node === NODE ? { hypervisor } : {})
     world.run('RecordHello', node, { hello, address: `10.0.0.${index + 1}` })
   }
 

@@ -1,7 +1,6 @@
 /** Node filters for network reachability and reserved bandwidth. */
 
 import { isTalos, type NetworkReservation } from '@keelson/shared/model'
-import { ROUTED_NETWORKS } from '@keelson/shared/node-items'
 import type { RecordTypes, StateView } from '../../state/index.ts'
 import {
   bridgeTo,
@@ -84,11 +83,6 @@ function whyManagedNetworkUnreachable(
       : 'Open vSwitch or OVN is not responding'
 
     return `node cannot carry network "${meta.name}" (${reason})`
-  }
-
-  const isRouted = spec.routedRanges ?? spec.ipv6From ?? spec.slaac
-  if (isRouted && !nodeRecord.status.capabilities.includes(ROUTED_NETWORKS)) {
-    return `node cannot carry network "${meta.name}" (its agent does not support routed networks)`
   }
 
   const mtuProblem = whyMtuTooLarge(state, nodeRecord, spec)

@@ -10,7 +10,6 @@ import {
 } from '../../common/convergence.ts'
 import { isOnline } from '../../common/lookup.ts'
 import { bgpDivergences } from './bgp-convergence.ts'
-import { lacksRouting } from './routing-checks.ts'
 
 const SETUP_FAILED: Problem = {
   reason: 'NetworkLacking',
@@ -44,25 +43,11 @@ export function setupDivergences(
   return [{ problem: pending, message, delayMs: SETUP_DELAY_MS }]
 }
 
-/** An agent that was downgraded ignores the filters and routes of routed networks. */
-export function outdatedAgents(state: StateView, nodes: readonly string[]): readonly Divergence[] {
-  const node = nodes.find((one) => isOnline(state, one) && lacksRouting(state, one))
-  if (node === undefined) return []
-
-  const message = `${node}: its agent does not support routed networks; run keelson node upgrade`
-  return [{ problem: SETUP_FAILED, message }]
-}
-
 /** A network is as requested when each node that needs it has set it up, and BGP works. */
 export const networkCheck: ConvergenceCheck<RecordTypes['network']> = {
   title: 'network',
-  divergences(network, state) {
-    const { meta, spec } = network
-    const isRouted = spec.ipv6From !== undefined || spec.slaac
-    return [
-      ...outdatedAgents(state, isRouted ? state.plugged.of(meta.name).nodes : []),
-      ...setupDivergences(state, `network/${meta.name}`, NETWORK_NOT_READY),
-      ...bgpDivergences(state, network),
-    ]
-  },
+  divergences: (network, state) => [
+    ...setupDivergences(state, `network/${network.meta.name}`, NETWORK_NOT_READY),
+    ...bgpDivergences(state, network),
+  ],
 }

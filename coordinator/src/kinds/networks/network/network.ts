@@ -21,7 +21,7 @@ import { checkMappings, checkMtu, checkSegment } from './physical.ts'
 import { ETHERNET_MTU, isInSharingScope, type NetworkRecord } from './records.ts'
 import { claimPrefix, withStoredPrefix } from './routed-prefix.ts'
 import { isInRoutedRange, networksWithPrefixFrom } from './routed-ranges.ts'
-import { checkExternalRouting, requireRoutingAgents } from './routing-checks.ts'
+import { checkExternalRouting } from './routing-checks.ts'
 import { updateSpeakerAddresses } from './speaker-addresses.ts'
 import { refuseOverlappingSubnets } from './subnet-overlap.ts'
 import { assignableRanges, ipv6SubnetOf, slaacAddress } from './subnets.ts'
@@ -48,7 +48,6 @@ export function decideCreateNetwork(
   }
 
   refuseUsedName(state, name)
-  checkAgents(state, command.spec)
 
   const spec = claimPrefix(draft, { name, tenant }, command.spec)
   refuseOverlaps(state, name, spec, tenant)
@@ -84,13 +83,6 @@ export function decideCreateNetwork(
   return draft.decision({ name })
 }
 
-/** Older agents would leave routed addresses unfiltered, and would not advertise SLAAC. */
-function checkAgents(state: StateView, spec: NetworkSpec, before?: NetworkSpec): void {
-  if (spec.routedRanges && !before?.routedRanges) requireRoutingAgents(state, 'routed ranges')
-  if (spec.ipv6From && !before?.ipv6From) requireRoutingAgents(state, 'routed IPv6')
-  if (spec.slaac && !before?.slaac) requireRoutingAgents(state, 'SLAAC')
-}
-
 function mtuOf(state: StateView, { kind, mtuBytes }: NetworkSpec): number {
   if (mtuBytes !== 0) return mtuBytes
   if (kind !== 'Geneve') return ETHERNET_MTU
@@ -117,7 +109,6 @@ export function decideUpdateNetwork(
 
   const asked = withStoredPrefix(command.spec ?? before.spec, before.spec)
   const changed = !sameData(asked, before.spec)
-  checkAgents(state, asked, before.spec)
 
   const owner = { name, tenant: before.meta.tenant ?? '' }
   const spec = changed ? claimPrefix(draft, owner, asked) : asked

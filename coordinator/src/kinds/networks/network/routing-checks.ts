@@ -1,8 +1,7 @@
-/** Checks routed ranges and BGP peers against other networks, and against the nodes' agents. */
+/** Checks routed ranges and BGP peers against other networks. */
 
 import { overlaps, parseCidrRange } from '@keelson/shared/ip'
 import type { NetworkSpec } from '@keelson/shared/model'
-import { ROUTED_NETWORKS } from '@keelson/shared/node-items'
 import type { StateView } from '../../../state/index.ts'
 import { refuseOccupied, refusePrecondition } from '../../common/refuse.ts'
 import type { NetworkRecord } from './records.ts'
@@ -52,27 +51,4 @@ function findClash(one: NetworkSpec, other: NetworkSpec): readonly string[] | un
   }
 
   return undefined
-}
-
-/** Whether a node's agent would ignore the filters that routed networks depend on. */
-export function lacksRouting(state: StateView, node: string): boolean {
-  return !state.nodes.get(node)?.status.capabilities.includes(ROUTED_NETWORKS)
-}
-
-/** FAILED_PRECONDITION while any node that can get a network or a gateway has an older agent. */
-export function requireRoutingAgents(state: StateView, feature: string): void {
-  // A node loses the capability "network" while its switch is down, but keeps its networks.
-  const carriesNetworks = (node: string): boolean =>
-    state.nodes.get(node)!.status.capabilities.includes('network') ||
-    state.table('hostItem').idsWithPrefix(`${node}/network/`).length > 0
-
-  const outdated = state.nodes
-    .sortedIds()
-    .filter((node) => lacksRouting(state, node) && carriesNetworks(node))
-  if (outdated.length > 0) {
-    refusePrecondition(
-      `cannot use ${feature} until the agents of all nodes are upgraded`,
-      `run keelson node upgrade for ${outdated.slice(0, 20).join(', ')}`,
-    )
-  }
 }

@@ -14,7 +14,6 @@ import { ownValue } from '../../common/own-value.ts'
 import { desiredLoadBalancers } from './load-balancers.ts'
 import { natMappings } from './nat.ts'
 import type { NetworkRecord, RouterRecord } from './records.ts'
-import { lacksRouting } from './routing-checks.ts'
 import { resolvedRoutes } from './static-routes.ts'
 import { ipv6SubnetOf } from './subnets.ts'
 import { routedPrefixes } from './upstream-routes.ts'
@@ -78,11 +77,7 @@ export function routerItem(
     (peer) => state.table('router').get(peer)?.meta.uid ?? [],
   )
 
-  // An older gateway would let the sources of a route out untranslated.
-  const isGatewayOutdated = exit !== undefined && lacksRouting(state, exit.node)
-  const routes = isGatewayOutdated
-    ? []
-    : resolvedRoutes({ get: (kind, id) => state.table(kind).get(id) }, router)
+  const routes = resolvedRoutes({ get: (kind, id) => state.table(kind).get(id) }, router)
 
   const wanted: RouterSpec = {
     name: meta.name,

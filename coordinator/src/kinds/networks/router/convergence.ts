@@ -7,8 +7,7 @@ import {
   type Problem,
   SETUP_DELAY_MS,
 } from '../../common/convergence.ts'
-import { outdatedAgents, setupDivergences } from '../network/convergence.ts'
-import { nodesNeeding } from '../network/routing.ts'
+import { setupDivergences } from '../network/convergence.ts'
 import { bridgeName, gatewayFailure } from '../network/uplink.ts'
 
 const GATEWAY_DOWN: Problem = {
@@ -26,17 +25,8 @@ export const routerCheck: ConvergenceCheck<RecordTypes['router']> = {
   title: 'router',
   divergences: (router, state) => [
     ...gateway(state, router),
-    ...outdatedAgents(state, nodesThatRoute(state, router)),
     ...setupDivergences(state, `router/${router.meta.name}`, ROUTER_NOT_READY),
   ],
-}
-
-/** The nodes that have to know static routes. */
-function nodesThatRoute(
-  state: StateView,
-  { meta, spec }: RecordTypes['router'],
-): readonly string[] {
-  return spec.routes ? nodesNeeding(state, { kind: 'router', name: meta.name }) : []
 }
 
 function gateway(state: StateView, router: RecordTypes['router']): readonly Divergence[] {

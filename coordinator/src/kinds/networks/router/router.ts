@@ -28,7 +28,6 @@ import {
   type RouterRecord,
 } from '../network/records.ts'
 import { externalSubnet } from '../network/routing.ts'
-import { requireRoutingAgents } from '../network/routing-checks.ts'
 import { checkStaticRoutes } from '../network/static-routes.ts'
 import { allocateTunnelKeys, nextPortKey } from '../network/tunnel-keys.ts'
 import { chooseGatewayNode } from './gateway.ts'
@@ -185,10 +184,6 @@ function putRouter(draft: Draft, router: RouterRecord): void {
   checkStaticRoutes(draft, router)
 
   const { name } = router.meta
-  if (router.spec.routes && !draft.get('router', name)?.spec.routes) {
-    requireRoutingAgents(draft.state, 'static routes')
-  }
-
   draft.put('router', name, router)
   updateGatewayIpv6(draft, name)
 }
