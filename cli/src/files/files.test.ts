@@ -17,7 +17,6 @@ async function save(content: string | Buffer): Promise<string> {
 }
 
 const TEXT = 'name: Müller\r\nsize: 1\r\n'
-const utf16 = Buffer.from(TEXT, 'utf16le')
 
 describe('reading an input file', () => {
   it.each([
@@ -25,11 +24,20 @@ describe('reading an input file', () => {
     ['UTF-8 with a BOM', Buffer.from(`\uFEFF${TEXT}`)],
     ['UTF-16 with a BOM', Buffer.from(`\uFEFF${TEXT}`, 'utf16le')],
     ['big-endian UTF-16', Buffer.from(`\uFEFF${TEXT}`, 'utf16le').swap16()],
-    ['UTF-16 without a BOM', utf16],
-    ['Windows-1252', Buffer.from(TEXT, 'latin1')],
     ['text with CR line endings', Buffer.from(TEXT.replaceAll('\r\n', '\r'))],
   ])('returns the same content when the file was saved as %s', async (_, bytes) => {
     expect(await readDocument(await save(bytes))).toEqual({ name: 'Müller', size: 1 })
+  })
+
+  it.each([
+    ['Windows-1252', Buffer.from(TEXT, 'latin1'), 'it is not valid UTF-8'],
+    ['UTF-16 without a BOM', Buffer.from('a: 1', 'utf16le'), 'it contains NUL characters'],
+    ['truncated UTF-16', Buffer.from([0xff, 0xfe, 0x61]), 'it is not valid UTF-16LE'],
+  ])('refuses a file in %s, and names it with the cause', async (_, bytes, cause) => {
+    await expect(readDocument(await save(bytes), 'vm.yaml')).rejects.toMatchObject({
+      code: 'INVALID_ARGUMENT',
+      message: `cannot decode vm.yaml: ${cause}; save it as UTF-8`,
+    })
   })
 
   it('refuses a file that exceeds the size limit', async () => {

@@ -9,11 +9,11 @@ import { unreadableFileError, usageError } from '../errors/index.ts'
 const LARGEST_BYTES = 1024 ** 2
 
 /**
- * Text of a file in whatever encoding and with whatever line ends it was saved, without a byte
- * order mark. A usage error, which calls it `shown`, for one that is not there or is too large.
+ * The text of a file, as `decodeText` returns it. A usage error, which calls the file `shown`, if it
+ * is missing, too large or cannot be decoded.
  */
 export async function readText(path: string, shown: string = path): Promise<string> {
-  return decodeText(await readBytes(path, shown))
+  return decodeText(await readBytes(path, shown), shown)
 }
 
 /** Like `readText`, for a path that the user gave relative to `directory`. */

@@ -50,7 +50,7 @@ export async function connectToApiServer(kubeconfig: string | 'in-cluster'): Pro
     if (kubeconfig === 'in-cluster') {
       config.loadFromCluster()
     } else {
-      config.loadFromString(decodeText(await readFile(kubeconfig)))
+      config.loadFromString(decodeText(await readFile(kubeconfig), kubeconfig))
       config.makePathsAbsolute(dirname(kubeconfig))
     }
   } catch (cause) {

@@ -58,7 +58,8 @@ async function readContext(
   path: string,
 ): Promise<{ authority: string; servers: string[]; token: string }> {
   // Pretty errors quote the file, and with it the token.
-  const context = parse(decodeText(await readFile(path)), { prettyErrors: false })?.contexts?.[0]
+  const context = parse(decodeText(await readFile(path), path), { prettyErrors: false })
+    ?.contexts?.[0]
   if (context?.authority && context.servers && context.token) return context
   throw new KeelsonError('INVALID_ARGUMENT', `${path} is not a coordinator's --cli-context file`)
 }

@@ -68,7 +68,7 @@ async function readDefinitions(directory: string): Promise<readonly Definition[]
   const texts = await Promise.all(
     files
       .filter((name) => /\.ya?ml$/.test(name))
-      .map(async (name) => decodeText(await readFile(join(directory, name)))),
+      .map(async (name) => decodeText(await readFile(join(directory, name)), name)),
   )
 
   return texts

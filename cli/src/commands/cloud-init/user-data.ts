@@ -16,7 +16,7 @@ const MAX_UNPACKED_BYTES = 1024 ** 2
 export async function readUserData(path: string, shown: string): Promise<string> {
   const bytes = await readBytes(path, shown)
   const isGzip = bytes[0] === 0x1f && bytes[1] === 0x8b
-  const text = decodeText(isGzip ? unpack(bytes, shown) : bytes)
+  const text = decodeText(isGzip ? unpack(bytes, shown) : bytes, shown)
 
   // cloud-init does not look for MIME inside a compressed part.
   const staysPacked = isGzip && Buffer.byteLength(text) > MAX_USER_DATA_BYTES && !isMime(text)

@@ -46,7 +46,7 @@ export async function readIdentities(
       throw new KeelsonError('INVALID_ARGUMENT', `cannot read ${path}`, { cause })
     })
 
-    return { path, content: decodeText(bytes) }
+    return { path, content: decodeText(bytes, path) }
   }
 
   if (given !== undefined) return [await read(given)]

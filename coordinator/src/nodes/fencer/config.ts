@@ -45,7 +45,7 @@ export async function readTextFile(path: string): Promise<string> {
   try {
     const file = await stat(path)
     if (!file.isFile() || file.size > MAX_FILE_BYTES) throw new Error('not a file of at most 1 MiB')
-    return decodeText(await readFile(path))
+    return decodeText(await readFile(path), path)
   } catch (cause) {
     throw new KeelsonError('INVALID_ARGUMENT', `cannot read ${path}`, { cause })
   }

@@ -36,7 +36,7 @@ async function readSecret<T>(path: string, parse: (text: string, path: string) =
     throw new KeelsonError('INVALID_ARGUMENT', `cannot read ${path}`, { cause })
   })
 
-  return parse(decodeText(bytes), path)
+  return parse(decodeText(bytes, path), path)
 }
 
 async function openCatalog(options: TargetOptions): Promise<Catalog> {

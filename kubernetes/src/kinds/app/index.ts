@@ -23,7 +23,7 @@ export { cachedRequest, discoverKinds } from './request-cache.ts'
 export async function readApps(directory: URL): Promise<readonly ManagedApp[]> {
   const files = (await readdir(directory)).filter((file) => file.endsWith('.yaml')).sort()
   const texts = await Promise.all(files.map((file) => readFile(new URL(file, directory))))
-  return texts.map((text, index) => loadApp(decodeText(text), files[index]!))
+  return texts.map((text, index) => loadApp(decodeText(text, files[index]!), files[index]!))
 }
 
 /** The kind of an app, with its controller. */

@@ -109,7 +109,7 @@ async function readText(member: FileRange): Promise<string> {
     throw invalid(member, `is larger than ${formatSize(MAX_TEXT_BYTES)}`)
   }
 
-  return decodeText(await readChunk(member, 0))
+  return decodeText(await readChunk(member, 0), member.name)
 }
 
 function parseManifest(manifest: FileRange, text: string): ReadonlyMap<string, Checksums> {
