@@ -1,4 +1,5 @@
 /** Formats rows as CSV (RFC 4180) for other programs. */
+import { stringify } from 'csv-stringify/sync'
 
 /** A value for each column; what is not known is empty. */
 export type CsvRow = Readonly<Record<string, string | number | boolean | undefined>>
@@ -10,18 +11,16 @@ export type CsvRow = Readonly<Record<string, string | number | boolean | undefin
 export function csv(rows: readonly CsvRow[], safe: boolean): string {
   const columns = [...new Set(rows.flatMap(Object.keys))]
   const lines = [columns, ...rows.map((row) => columns.map((column) => row[column]))]
-  return rows.length === 0 ? '' : lines.map((line) => csvLine(line, safe)).join('')
+  return rows.length === 0 ? '' : csvRecords(lines, safe)
 }
 
-/** One record, with its line end. */
-export function csvLine(values: readonly CsvRow[string][], safe: boolean): string {
-  const cells = values.map((value) => {
-    const text = String(value ?? '')
-    const guarded =
-      safe && typeof value === 'string' && /^[=+\-@\t\r]/.test(text) ? `'${text}` : text
-
-    return /[",\r\n]|^ | $/.test(guarded) ? `"${guarded.replaceAll('"', '""')}"` : guarded
+/** Records without a header, each with its line end. */
+export function csvRecords(records: CsvRow[string][][], safe: boolean): string {
+  return stringify(records, {
+    record_delimiter: 'windows',
+    escape_formulas: safe,
+    // Many readers end a record at a lone CR or LF, and trim spaces outside quotes.
+    quoted_match: /[\r\n]|^ | $/,
+    cast: { boolean: String },
   })
-
-  return `${cells.join(',')}\r\n`
 }

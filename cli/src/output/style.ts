@@ -1,4 +1,5 @@
 /** Terminal colours, and escaping of control characters in untrusted text. */
+import { styleText } from 'node:util'
 import type { Terminal, TextStream } from '../terminal/index.ts'
 
 /** How a text should strike the eye. */
@@ -7,13 +8,13 @@ export type Tone = 'plain' | 'good' | 'warning' | 'bad' | 'strong' | 'faint'
 /** Colours a text, or leaves it alone where colours are not wanted. */
 export type Paint = (text: string, tone: Tone) => string
 
-const SEQUENCES: Readonly<Record<Exclude<Tone, 'plain'>, string>> = {
-  good: '\x1b[32m',
-  warning: '\x1b[33m',
-  bad: '\x1b[31m',
-  strong: '\x1b[1m',
-  faint: '\x1b[2m',
-}
+const STYLES = {
+  good: 'green',
+  warning: 'yellow',
+  bad: 'red',
+  strong: 'bold',
+  faint: 'dim',
+} as const
 
 /** Leaves every text as it is. */
 export const noPaint: Paint = (text) => text
@@ -21,7 +22,8 @@ export const noPaint: Paint = (text) => text
 /** Colours for a stream: only on a terminal, never when NO_COLOR is set to anything. */
 export function paintFor(stream: TextStream, env: Terminal['env']): Paint {
   if (stream.isTTY !== true || env.NO_COLOR || env.TERM === 'dumb') return noPaint
-  return (text, tone) => (tone === 'plain' ? text : `${SEQUENCES[tone]}${text}\x1b[0m`)
+  return (text, tone) =>
+    tone === 'plain' ? text : styleText(STYLES[tone], text, { validateStream: false })
 }
 
 /**

@@ -52,7 +52,7 @@ describe('a table', () => {
     const paint = paintFor({ write: () => undefined, isTTY: true }, {})
     const plain = renderTable(columns, disks, plainTable)
     const painted = renderTable(columns, disks, { ...plainTable, paint })
-    expect(painted).toContain('\x1b[32mReady\x1b[0m')
+    expect(painted).toContain('\x1b[32mReady\x1b[39m')
     // biome-ignore lint/suspicious/noControlCharactersInRegex: these are what is looked for.
     expect(painted.replace(/\x1b\[\d+m/g, '')).toBe(plain)
   })

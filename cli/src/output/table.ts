@@ -2,7 +2,7 @@
  * Renders text tables with columns as wide as their widest cell. Cells are single words where
  * possible and an unknown value is "-", so that `awk` can parse them.
  */
-import { csvLine } from './csv.ts'
+import { csvRecords } from './csv.ts'
 import { noPaint, type Paint, printable, type Tone } from './style.ts'
 
 export interface Column<T> {
@@ -81,7 +81,7 @@ export function renderTable<T>(
 
   const rows = items.map((item) => columns.map(({ cell }) => printable(cell(item))))
   if (style.headers) rows.unshift(columns.map(({ title }) => title))
-  return rows.map((row) => csvLine(row, true)).join('')
+  return csvRecords(rows, true)
 }
 
 function cellText<T>(column: Column<T>, item: T): string {

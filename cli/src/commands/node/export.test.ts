@@ -122,7 +122,11 @@ describe('a CSV cell', () => {
     ['a "b"', '"a ""b"""'],
     ['two\nlines', '"two\nlines"'],
     ['-1', "'-1"],
+    ['=1+1', "'=1+1"],
+    ['@a,b', `"'@a,b"`],
+    [' padded', '" padded"'],
     [-1, '-1'],
+    [false, 'false'],
     [undefined, ''],
   ])('with the value %j is written as %j', (value, cell) => {
     expect(csv([{ x: value, y: 1 }], true)).toBe(`x,y\r\n${cell},1\r\n`)
