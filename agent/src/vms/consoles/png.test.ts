@@ -1,4 +1,4 @@
-import { inflateSync } from 'node:zlib'
+import { decode } from 'fast-png'
 import { expect, it } from 'vitest'
 import { encodePng, isPng, readPpm } from './png.ts'
 
@@ -17,11 +17,10 @@ it('encodes a picture as a PNG with the same pixels', () => {
   const png = Buffer.from(encodePng({ width: 2, height: 2, pixels }))
   expect(isPng(png)).toBe(true)
   expect(isPng(pixels)).toBe(false)
-  expect([png.readUInt32BE(16), png.readUInt32BE(20)]).toEqual([2, 2])
-
-  const at = png.indexOf('IDAT')
-  const rows = inflateSync(png.subarray(at + 4, at + 4 + png.readUInt32BE(at - 4)))
-
-  // Each row has the filter type, the first pixel, and the second pixel's difference from it.
-  expect([...rows]).toEqual([1, 255, 0, 0, 0, 0, 9, 1, 0, 0, 0, 1, 2, 3])
+  expect(decode(png, { checkCrc: true })).toMatchObject({
+    width: 2,
+    height: 2,
+    channels: 3,
+    data: new Uint8Array(pixels),
+  })
 })
