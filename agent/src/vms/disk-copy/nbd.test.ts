@@ -18,7 +18,7 @@ async function runClient(
 ): Promise<{ requests: string[]; serverError: unknown; hasClientFailed: boolean }> {
   await using directory = await mkdtempDisposable(join(tmpdir(), 'keelson-nbd-'))
   const path = join(directory.path, 'socket')
-  const listener = createServer({ pauseOnConnect: true }).listen(path)
+  const listener = createServer().listen(path)
   const args = ['-f', 'raw', '-t', 'writeback', ...commands.flatMap((command) => ['-c', command])]
   const exited = once(execFile('qemu-io', [...args, `nbd+unix://?socket=${path}`]), 'exit')
   const [socket] = await once(listener, 'connection')

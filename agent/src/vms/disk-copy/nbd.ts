@@ -38,15 +38,14 @@ const MAXIMUM_PAYLOAD_BYTES = 32 * 2 ** 20
 const MAXIMUM_IN_FLIGHT = 16
 
 /**
- * Serves `disk` to one NBD client, executing its requests concurrently. The socket must have been
- * accepted with `pauseOnConnect`.
+ * Serves `disk` to one NBD client, executing its requests concurrently.
  *
  * Resolves if the client disconnected cleanly and every request succeeded. Otherwise the first
  * error closes the connection, which fails QEMU's mirror job, and is thrown. Either way, no write
  * is in progress afterwards.
  */
-export async function serveNbd(accepted: Socket, disk: NbdExport): Promise<void> {
-  const { fill, socket } = createSocketReader(accepted)
+export async function serveNbd(socket: Socket, disk: NbdExport): Promise<void> {
+  const fill = createSocketReader(socket)
   const inFlight = new Set<Promise<void>>()
 
   // With a new buffer for each write, the agent would spend most of its time collecting garbage.

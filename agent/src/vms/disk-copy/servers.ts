@@ -108,7 +108,7 @@ async function listen(
     }
   }
 
-  const listener = createServer({ pauseOnConnect: true }, (socket) => {
+  const listener = createServer((socket) => {
     listener.close()
     const served = serve(socket)
 
