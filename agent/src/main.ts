@@ -1,6 +1,6 @@
 /** Entry point of keelson-agent. */
 import { errorChain, KeelsonError } from '@keelson/shared/errors'
-import { type Invocation, parseInvocation } from './config/index.ts'
+import { help, type Invocation, parseInvocation } from './config/index.ts'
 
 // No top-level await, because the packaged agent is a single CommonJS script.
 void start()
@@ -22,7 +22,7 @@ async function main(invocation: Invocation): Promise<number> {
 
   switch (invocation.command) {
     case 'help':
-      print((await import('./config/index.ts')).HELP)
+      print(help())
       return 0
     case 'version':
       print(`${(await import('./agent/index.ts')).AGENT_VERSION}\n`)

@@ -63,6 +63,6 @@ describe('keelson-agent inventory', () => {
   it('prints its usage', async () => {
     const { code, stdout } = await run('--help')
     expect(code).toBe(0)
-    expect(stdout).toContain('usage: keelson-agent inventory')
+    expect(stdout).toContain('Usage: keelson-agent inventory')
   })
 })

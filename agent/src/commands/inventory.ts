@@ -1,21 +1,33 @@
 /** `keelson-agent inventory`: prints the hardware report of this node or of a recording. */
 import { hostname } from 'node:os'
-import { parseArgs } from 'node:util'
 import { hardwareInventoryToJson } from '@keelson/shared/codec'
 import { errorChain, isCode, KeelsonError } from '@keelson/shared/errors'
 import { createLocalRunner } from '@keelson/shared/exec'
+import { defineProgram, helpOf, parseFlags, repeated } from '@keelson/shared/flags'
 import { SECTION_NAMES, type SectionName } from '@keelson/shared/model'
 import { systemClock } from '@keelson/shared/runtime'
 import { stringify } from 'yaml'
 import { collectInventory } from '../hardware/index.ts'
 import { formatInventory } from './inventory-table.ts'
 
-const USAGE = `usage: keelson-agent inventory [-o table|json|yaml] [--sysroot DIR] [--section NAME]...
-Prints this node's hardware inventory. No coordinator is needed.
-  -o, --output    table (default), json (proto3 JSON of HardwareInventory) or yaml
-  --sysroot DIR   read a recorded directory tree instead of this host
-  --section NAME  print only this section; may be repeated: ${SECTION_NAMES.join(' ')}
-`
+function program() {
+  return defineProgram({
+    name: 'keelson-agent inventory',
+    summary: "Prints this node's hardware inventory. No coordinator is needed.",
+    usages: ['[flags]'],
+  })
+    .option(
+      '-o, --output <FORMAT>',
+      'table, json (proto3 JSON of HardwareInventory) or yaml',
+      'table',
+    )
+    .option('--sysroot <DIR>', 'read a recorded directory tree instead of this host', '/')
+    .option(
+      '--section <NAME>',
+      `print only this section; may be repeated: ${SECTION_NAMES.join(' ')}`,
+      repeated,
+    )
+}
 
 const OUTPUTS = ['table', 'json', 'yaml'] as const
 
@@ -35,7 +47,7 @@ export async function runInventoryCommand(
   try {
     const { output, sysroot, sections, help } = parseArguments(args)
     if (help) {
-      stdout(USAGE)
+      stdout(helpOf(program()))
       return 0
     }
 
@@ -63,7 +75,9 @@ export async function runInventoryCommand(
 }
 
 function parseArguments(args: string[]): Arguments {
-  const { values } = parse(args)
+  const { positionals, values } = parseFlags(program(), args)
+  if (positionals.length > 0) throw usage(`unexpected "${positionals[0]}"`)
+
   const output = OUTPUTS.find((known) => known === values.output)
   if (output === undefined) {
     throw usage(`unknown output "${values.output}", choose ${OUTPUTS.join(', ')}`)
@@ -82,23 +96,7 @@ function parseArguments(args: string[]): Arguments {
     output,
     sysroot: values.sysroot,
     sections: sections.length === 0 ? SECTION_NAMES : [...new Set(sections)],
-    help: values.help,
-  }
-}
-
-function parse(args: string[]) {
-  try {
-    return parseArgs({
-      args,
-      options: {
-        output: { type: 'string', short: 'o', default: 'table' },
-        sysroot: { type: 'string', default: '/' },
-        section: { type: 'string', multiple: true },
-        help: { type: 'boolean', short: 'h', default: false },
-      },
-    })
-  } catch (error) {
-    throw usage(error instanceof Error ? error.message : String(error))
+    help: values.help === true,
   }
 }
 

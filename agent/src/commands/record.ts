@@ -1,19 +1,26 @@
 /**
  * `keelson-agent record-fixture`: records this node's hardware as a directory that can be shared.
  */
-import { parseArgs } from 'node:util'
 import { errorChain, isCode, KeelsonError } from '@keelson/shared/errors'
 import { createLocalRunner } from '@keelson/shared/exec'
+import { defineProgram, helpOf, parseFlags } from '@keelson/shared/flags'
 import { systemClock } from '@keelson/shared/runtime'
 import { recordNode } from '../hardware/recording/index.ts'
 
-const USAGE = `usage: keelson-agent record-fixture DIR [--redact] [--sysroot DIR]
-Records the files and tool output that "keelson-agent inventory" reads into DIR, which must be
-empty. "keelson-agent inventory --sysroot DIR" then reproduces the report on any computer.
-  --redact        replace serial numbers, MAC and IP addresses, UUIDs and hostnames with
-                  consistent placeholders of the same length
-  --sysroot DIR   read a recorded directory tree instead of this host
-`
+function program() {
+  return defineProgram({
+    name: 'keelson-agent record-fixture',
+    summary:
+      'Records the files and tool output that "keelson-agent inventory" reads into an empty DIR.',
+    usages: ['DIR [flags]'],
+    notes: '"keelson-agent inventory --sysroot DIR" then reproduces the report on any computer.',
+  })
+    .option(
+      '--redact',
+      'replace serial numbers, MAC and IP addresses, UUIDs and hostnames with consistent placeholders of the same length',
+    )
+    .option('--sysroot <DIR>', 'read a recorded directory tree instead of this host', '/')
+}
 
 /** Runs the command; returns its exit code: 0, 1 for a failure, 2 for wrong usage. */
 export async function runRecordCommand(
@@ -24,7 +31,7 @@ export async function runRecordCommand(
   try {
     const { help, directory, isRedacted, sysroot } = parseArguments(args)
     if (help) {
-      stdout(USAGE)
+      stdout(helpOf(program()))
       return 0
     }
 
@@ -40,26 +47,15 @@ export async function runRecordCommand(
 }
 
 function parseArguments(args: string[]) {
-  const { positionals, values } = parse(args)
+  const { positionals, values } = parseFlags(program(), args)
   const [directory = '', unexpected] = positionals
   if (unexpected !== undefined) throw usage(`unexpected "${unexpected}"`)
   if (directory === '' && !values.help) throw usage('name the directory to write to')
-  return { directory, help: values.help, isRedacted: values.redact, sysroot: values.sysroot }
-}
-
-function parse(args: string[]) {
-  try {
-    return parseArgs({
-      args,
-      allowPositionals: true,
-      options: {
-        redact: { type: 'boolean', default: false },
-        sysroot: { type: 'string', default: '/' },
-        help: { type: 'boolean', short: 'h', default: false },
-      },
-    })
-  } catch (error) {
-    throw usage(error instanceof Error ? error.message : String(error))
+  return {
+    directory,
+    help: values.help,
+    isRedacted: values.redact === true,
+    sysroot: values.sysroot,
   }
 }
 

@@ -6,8 +6,8 @@ import { createHash } from 'node:crypto'
 import { isIP } from 'node:net'
 import { hostname } from 'node:os'
 import { resolve } from 'node:path'
-import { parseArgs } from 'node:util'
 import { KeelsonError } from '@keelson/shared/errors'
+import { defineProgram, helpOf, parseFlags, repeated } from '@keelson/shared/flags'
 import type { LogLevel } from '@keelson/shared/logging'
 import { checkLabels, checkName, nodeNameOf } from '@keelson/shared/model'
 
@@ -64,43 +64,64 @@ export type Environment = Readonly<Record<string, string | undefined>>
 
 const DEFAULT_DATA = '/var/lib/keelson-agent'
 const DEFAULT_SERVER = '127.0.0.1:7443'
-const DEFAULT_LIBVIRT = 'qemu:///system'
 
-/** What `--help` prints. */
-export const HELP = `keelson-agent manages this node's storage, networks and VMs for the coordinator
-
-Usage:
-  keelson-agent run [flags]         run the agent
-  keelson-agent plan [flags]        print the pending reconcile steps without running them
-  keelson-agent inventory [flags]   print this node's hardware (see inventory --help)
-  keelson-agent record-fixture DIR  record this node's hardware for a bug report
-
-Flags of run and plan:
-  --data DIR              data directory, mode 0700 (default ${DEFAULT_DATA})
-  --device-dir DIR        directory for the stable device paths of volumes
-                          (default /run/keelson/volumes, with a suffix for another --data)
-
-Flags of run:
-  --server HOST:PORT[,…]  coordinator addresses (env KEELSON_SERVER; default ${DEFAULT_SERVER})
-  --node NAME             node name, a DNS label (default: the hostname)
-  --join-token-file FILE  join token for the first start, or env KEELSON_JOIN_TOKEN
-                          (FILE.NODE is used instead if it exists)
-  --label KEY=VALUE       label to set when the node first joins; may be repeated
-  --replication-address IP  local address for DRBD replication
-                          (default: the address used to reach the coordinator)
-  --libvirt-uri URI       libvirt connection URI (default ${DEFAULT_LIBVIRT})
-  --csi-socket PATH       serve the CSI node plugin on this socket
-  --sysroot DIR           root directory for hardware discovery (default /)
-  --log-level LEVEL       trace, debug, info, warn, error (env KEELSON_LOG_LEVEL; default info)
-  --log-pretty            log readable lines instead of JSON
-
-Volumes stay attached when the agent stops, and are restored after a reboot even without a
+const NOTES = `Volumes stay attached when the agent stops, and are restored after a reboot even without a
 coordinator. SIGUSR2 makes a running agent log its current activity.
 
 Example:
   keelson-agent run --server 10.0.0.1:7443 --join-token-file /root/join-token \\
-    --label topology.kubernetes.io/rack=rack-a
-`
+    --label topology.kubernetes.io/rack=rack-a`
+
+function program() {
+  return defineProgram({
+    name: 'keelson-agent',
+    summary: "Manages this node's storage, networks and VMs for the coordinator.",
+    usages: [
+      'run [flags]         run the agent',
+      'plan [flags]        print the pending reconcile steps without running them',
+      "inventory [flags]   print this node's hardware (see inventory --help)",
+      "record-fixture DIR  record this node's hardware for a bug report",
+    ],
+    notes: NOTES,
+  })
+    .option('--version', 'print the version')
+    .optionsGroup('Flags of run and plan:')
+    .option('--data <DIR>', 'data directory, mode 0700', DEFAULT_DATA)
+    .option(
+      '--device-dir <DIR>',
+      'directory for the stable device paths of volumes (default /run/keelson/volumes, with a suffix for another --data)',
+    )
+    .optionsGroup('Flags of run:')
+    .option(
+      '--server <HOST:PORT[,…]>',
+      `coordinator addresses (env KEELSON_SERVER; default ${DEFAULT_SERVER})`,
+    )
+    .option('--node <NAME>', 'node name, a DNS label (default: the hostname)')
+    .option(
+      '--join-token-file <FILE>',
+      'join token for the first start, or env KEELSON_JOIN_TOKEN (FILE.NODE is used instead if it exists)',
+    )
+    .option(
+      '--label <KEY=VALUE>',
+      'label to set when the node first joins; may be repeated',
+      repeated,
+    )
+    .option(
+      '--replication-address <IP>',
+      'local address for DRBD replication (default: the address used to reach the coordinator)',
+    )
+    .option('--libvirt-uri <URI>', 'libvirt connection URI', 'qemu:///system')
+    .option('--csi-socket <PATH>', 'serve the CSI node plugin on this socket')
+    .option('--sysroot <DIR>', 'root directory for hardware discovery', '/')
+    .option(
+      '--log-level <LEVEL>',
+      'trace, debug, info, warn, error (env KEELSON_LOG_LEVEL; default info)',
+    )
+    .option('--log-pretty', 'log readable lines instead of JSON')
+}
+
+/** What `--help` prints. */
+export const help = (): string => helpOf(program())
 
 /** Reads the command line; raises INVALID_ARGUMENT. */
 export function parseInvocation(args: readonly string[], env: Environment = {}): Invocation {
@@ -115,7 +136,7 @@ export function parseInvocation(args: readonly string[], env: Environment = {}):
     return { command: first, args: rest }
   }
 
-  const { values, positionals } = parse(args)
+  const { values, positionals } = parseFlags(program(), args)
   if (values.help) return { command: 'help' }
   if (values.version) return { command: 'version' }
 
@@ -125,10 +146,10 @@ export function parseInvocation(args: readonly string[], env: Environment = {}):
   if (unexpected !== undefined) throw usage(`unexpected "${unexpected}"`)
 
   const dataDirectory = resolve(values.data)
-  const deviceDirectory = resolve(values['device-dir'] ?? runtimePath('volumes', dataDirectory))
+  const deviceDirectory = resolve(values.deviceDir ?? runtimePath('volumes', dataDirectory))
   if (command === 'plan') return { command, options: { dataDirectory, deviceDirectory } }
 
-  const tokenFile = values['join-token-file']
+  const tokenFile = values.joinTokenFile
   return {
     command,
     options: {
@@ -136,46 +157,19 @@ export function parseInvocation(args: readonly string[], env: Environment = {}):
       deviceDirectory,
       networksDirectory: runtimePath('networks', dataDirectory),
       vmsDirectory: runtimePath('machines', dataDirectory),
-      libvirtUri: values['libvirt-uri'],
+      libvirtUri: values.libvirtUri,
       servers: checkServers(values.server ?? env.KEELSON_SERVER ?? DEFAULT_SERVER),
       node: values.node === undefined ? undefined : checkName('node', values.node),
       joinTokenFile: tokenFile === undefined ? undefined : resolve(tokenFile),
       joinToken: env.KEELSON_JOIN_TOKEN || undefined,
-      labels: parseLabels(values.label),
+      labels: parseLabels(values.label ?? []),
       sysroot: resolve(values.sysroot),
-      replicationAddress: checkAddress(values['replication-address']),
-      csiSocket: values['csi-socket'] === undefined ? undefined : resolve(values['csi-socket']),
+      replicationAddress: checkAddress(values.replicationAddress),
+      csiSocket: values.csiSocket === undefined ? undefined : resolve(values.csiSocket),
       dieAtCommand: Number(env.KEELSON_TEST_DIE_AT_COMMAND) || undefined,
-      logLevel: parseLogLevel(values['log-level'] ?? env.KEELSON_LOG_LEVEL ?? 'info'),
-      logPretty: values['log-pretty'],
+      logLevel: parseLogLevel(values.logLevel ?? env.KEELSON_LOG_LEVEL ?? 'info'),
+      logPretty: values.logPretty === true,
     },
-  }
-}
-
-function parse(args: readonly string[]) {
-  try {
-    return parseArgs({
-      args: [...args],
-      allowPositionals: true,
-      options: {
-        data: { type: 'string', default: DEFAULT_DATA },
-        'device-dir': { type: 'string' },
-        server: { type: 'string' },
-        node: { type: 'string' },
-        'join-token-file': { type: 'string' },
-        label: { type: 'string', multiple: true, default: [] },
-        sysroot: { type: 'string', default: '/' },
-        'replication-address': { type: 'string' },
-        'libvirt-uri': { type: 'string', default: DEFAULT_LIBVIRT },
-        'csi-socket': { type: 'string' },
-        'log-level': { type: 'string' },
-        'log-pretty': { type: 'boolean', default: false },
-        help: { type: 'boolean', short: 'h', default: false },
-        version: { type: 'boolean', default: false },
-      },
-    })
-  } catch (cause) {
-    throw usage((cause as Error).message)
   }
 }
 

@@ -1,7 +1,7 @@
 /** Entry point of keelson-sim-agent, which runs and controls simulated nodes. */
 import { errorChain, KeelsonError } from '@keelson/shared/errors'
 import type { SimulatedNodeState } from './node.ts'
-import { parseSimInvocation, SIM_HELP, type SimInvocation, type SimOptions } from './options.ts'
+import { parseSimInvocation, type SimInvocation, type SimOptions, simHelp } from './options.ts'
 
 /** A stop that takes longer is stuck. */
 const STOP_TIMEOUT_MS = 15_000
@@ -18,7 +18,7 @@ try {
 async function main(invocation: SimInvocation): Promise<number> {
   switch (invocation.command) {
     case 'help':
-      process.stdout.write(SIM_HELP)
+      process.stdout.write(simHelp())
       return 0
     case 'version':
       process.stdout.write(`${(await import('../agent/index.ts')).AGENT_VERSION}\n`)

@@ -1,7 +1,7 @@
 /** Parses the command line of keelson-sim-agent, and generates the names of its simulated nodes. */
 import { resolve } from 'node:path'
-import { parseArgs } from 'node:util'
 import { KeelsonError } from '@keelson/shared/errors'
+import { defineProgram, helpOf, parseFlags } from '@keelson/shared/flags'
 import type { LogLevel } from '@keelson/shared/logging'
 import { checkName, parseSize } from '@keelson/shared/model'
 import { checkServers, type Environment, parseLogLevel } from '../config/index.ts'
@@ -46,47 +46,57 @@ export interface SimOptions {
   readonly logPretty: boolean
 }
 
-/** What `--help` prints. */
-export const SIM_HELP = `keelson-sim-agent simulates nodes: the real agent, over invented hardware and disks
-
-Usage:
-  keelson-sim-agent run --data DIR [flags]         run the nodes
-  keelson-sim-agent stop HOST --data DIR           cut the power of a node
-  keelson-sim-agent start HOST --data DIR          switch it on again
-${faultCommandsHelp()}
-  keelson-sim-agent mend HOST --data DIR           it is well again
-  keelson-sim-agent list --data DIR                show the nodes
-
-Flags of run:
-  --server HOST:PORT[,…]  the coordinators (env KEELSON_SERVER; default 127.0.0.1:7443)
-  --join-token-file FILE  join token for all the nodes, or env KEELSON_JOIN_TOKEN
-  --count N               nodes (default 24)
-  --racks N               racks the nodes are spread over, at most 26 (default 3)
-  --name-prefix NAME      nodes are called NAME-a-01, NAME-b-01, … (default sim)
-  --pool-size SIZE        size of each node's disk (default 1TiB)
-  --ephemeral             keep disks and ledgers in memory: gone with the process, and quicker
-  --copy-speed SIZE       how much of a volume is copied in a second (default 20GiB)
-  --written PERCENT       how much of a thin volume its users have written (default 0)
-  --log-level LEVEL       trace, debug, info, warn, error (default info)
-  --log-pretty            readable lines instead of JSON
-
-A simulated node accepts FILE and FILE_THIN pools under any path, and LVM_THIN pools on its disks;
+const NOTES = `A simulated node accepts FILE and FILE_THIN pools under any path, and LVM_THIN pools on its disks;
 what is in them exists in the simulation only. Everything is kept in DIR (unless ephemeral), so the
-nodes are the same after a restart.
-`
+nodes are the same after a restart.`
 
-function faultCommandsHelp(): string {
-  const lines = Object.entries(HARDWARE_FAULTS).map(([name, meaning]) => {
-    const usage = `keelson-sim-agent ${name} HOST --data DIR`
-    return `  ${usage.padEnd(48)} ${meaning}`
+function program() {
+  const nodeCommands = {
+    stop: 'cut the power of a node',
+    start: 'switch it on again',
+    ...HARDWARE_FAULTS,
+    mend: 'it is well again',
+  }
+
+  const form = (words: string, meaning: string) => `${words.padEnd(28)} ${meaning}`
+
+  return defineProgram({
+    name: 'keelson-sim-agent',
+    summary: 'Simulates nodes: the real agent, over invented hardware and disks.',
+    usages: [
+      form('run --data DIR [flags]', 'run the nodes'),
+      ...Object.entries(nodeCommands).map(([name, meaning]) =>
+        form(`${name} HOST --data DIR`, meaning),
+      ),
+      form('list --data DIR', 'show the nodes'),
+    ],
+    notes: NOTES,
   })
-
-  return lines.join('\n')
+    .option('--version', 'print the version')
+    .option('--data <DIR>', 'data directory')
+    .optionsGroup('Flags of run:')
+    .option(
+      '--server <HOST:PORT[,…]>',
+      'the coordinators (env KEELSON_SERVER; default 127.0.0.1:7443)',
+    )
+    .option('--join-token-file <FILE>', 'join token for all the nodes, or env KEELSON_JOIN_TOKEN')
+    .option('--count <N>', 'nodes', '24')
+    .option('--racks <N>', 'racks the nodes are spread over, at most 26', '3')
+    .option('--name-prefix <NAME>', 'nodes are called NAME-a-01, NAME-b-01, …', 'sim')
+    .option('--pool-size <SIZE>', "size of each node's disk", '1TiB')
+    .option('--ephemeral', 'keep disks and ledgers in memory: gone with the process, and quicker')
+    .option('--copy-speed <SIZE>', 'how much of a volume is copied in a second', '20GiB')
+    .option('--written <PERCENT>', 'how much of a thin volume its users have written', '0')
+    .option('--log-level <LEVEL>', 'trace, debug, info, warn, error', 'info')
+    .option('--log-pretty', 'log readable lines instead of JSON')
 }
+
+/** What `--help` prints. */
+export const simHelp = (): string => helpOf(program())
 
 /** Reads the command line; raises INVALID_ARGUMENT. */
 export function parseSimInvocation(args: readonly string[], env: Environment = {}): SimInvocation {
-  const { values, positionals } = parse(args)
+  const { values, positionals } = parseFlags(program(), args)
   if (values.help) return { command: 'help' }
   if (values.version) return { command: 'version' }
 
@@ -106,7 +116,7 @@ export function parseSimInvocation(args: readonly string[], env: Environment = {
   if (command === 'list') return { command, dataDirectory }
   if (command !== 'run') throw usage(`unknown command "${command}"`)
 
-  const tokenFile = values['join-token-file']
+  const tokenFile = values.joinTokenFile
   return {
     command,
     options: {
@@ -116,41 +126,14 @@ export function parseSimInvocation(args: readonly string[], env: Environment = {
       joinToken: env.KEELSON_JOIN_TOKEN || undefined,
       count: count('--count', values.count, 10_000),
       racks: count('--racks', values.racks, 26),
-      namePrefix: checkName('host', values['name-prefix'], 50),
-      poolBytes: parseSize(values['pool-size']),
-      ephemeral: values.ephemeral,
-      copyBytesPerSecond: parseSize(values['copy-speed']),
+      namePrefix: checkName('host', values.namePrefix, 50),
+      poolBytes: parseSize(values.poolSize),
+      ephemeral: values.ephemeral === true,
+      copyBytesPerSecond: parseSize(values.copySpeed),
       writtenPercent: count('--written', values.written, 60, 0),
-      logLevel: parseLogLevel(values['log-level']),
-      logPretty: values['log-pretty'],
+      logLevel: parseLogLevel(values.logLevel),
+      logPretty: values.logPretty === true,
     },
-  }
-}
-
-function parse(args: readonly string[]) {
-  try {
-    return parseArgs({
-      args: [...args],
-      allowPositionals: true,
-      options: {
-        data: { type: 'string' },
-        server: { type: 'string' },
-        'join-token-file': { type: 'string' },
-        count: { type: 'string', default: '24' },
-        racks: { type: 'string', default: '3' },
-        'name-prefix': { type: 'string', default: 'sim' },
-        'pool-size': { type: 'string', default: '1TiB' },
-        ephemeral: { type: 'boolean', default: false },
-        'copy-speed': { type: 'string', default: '20GiB' },
-        written: { type: 'string', default: '0' },
-        'log-level': { type: 'string', default: 'info' },
-        'log-pretty': { type: 'boolean', default: false },
-        help: { type: 'boolean', short: 'h', default: false },
-        version: { type: 'boolean', default: false },
-      },
-    })
-  } catch (cause) {
-    throw usage((cause as Error).message)
   }
 }
 

@@ -1,10 +1,10 @@
 /** Flags of keelson-coordinator, read in one place. Secrets come from files, never from here. */
-import { parseArgs } from 'node:util'
 import { KeelsonError } from '@keelson/shared/errors'
+import { defineProgram, helpOf, parseFlags, repeated } from '@keelson/shared/flags'
 import type { LogLevel } from '@keelson/shared/logging'
 import type { EtcdOptions } from '../store/index.ts'
 import { DEFAULT_RETENTION } from '../telemetry/audit/index.ts'
-import { TARGET_FLAGS, type TargetOptions, targetOptions } from './target-options.ts'
+import { hasTargetFlag, type TargetOptions, targetOptions } from './target-options.ts'
 
 /** What the process was asked to do. */
 export type Invocation =
@@ -70,75 +70,122 @@ export interface RunOptions {
   readonly etcd?: EtcdOptions
 }
 
-/** What `--help` prints. */
-export const HELP = `keelson-coordinator stores the cluster state, schedules VMs and volumes, and serves the API
-
-Usage:
-  keelson-coordinator run --data DIR [--listen HOST:PORT] [flags]
-  keelson-coordinator restore --data DIR [--store URL] FILE
-  keelson-coordinator restore --data DIR [--store URL] --from LOCATION --key-file FILE ID|latest
-  keelson-coordinator list-backups --from LOCATION --key-file FILE
-  keelson-coordinator migrate --data DIR --store URL [--back]
-  keelson-coordinator recover --data DIR --store URL
-  keelson-coordinator renew-etcd-cert DIR
-
-Flags of run:
-  --data DIR          data directory (mode 0700)
-  --listen HOST:PORT  TLS address for the API, console and agents (default 127.0.0.1:7443)
-  --metrics-listen [HOST:]PORT  serve Prometheus metrics without TLS or authentication; loopback
-                      only unless HOST is given (default: disabled)
-  --advertise NAME    additional DNS name or IP address that clients use; may be repeated
-  --servers HOST:PORT[,…]  addresses of all coordinators, written to the CLI context
-  --node NAME         with etcd: the node that this coordinator runs on (default: detected)
-  --cli-context FILE  write a CLI context with an admin token, unless FILE has a valid one
-  --store URL         etcd://HOST:PORT[,…][/PREFIX]: shared etcd for high availability with leader
-                      election (default: an embedded store in --data)
-  --store-ca FILE     etcd CA certificate; add --store-cert FILE and --store-key FILE for mTLS
-  --store-user NAME   etcd user, with --store-password-file FILE
-  --store-defragment  defragment etcd's members in turn when half of their file is unused
-  --lease-seconds N   the leader's etcd lease, 2 to 300; longer suits slow servers but delays
-                      failover (default 2, or KEELSON_LEASE_SECONDS)
-  --spread-from N     from N nodes on, accept agent connections as a standby too (default 1000)
-  --console-cert FILE  TLS certificate for browsers, with --console-key FILE; selected by SNI, so
-                      nodes and the CLI must use other names
-  --audit-days N      keep audit entries for up to N days; 0 disables the audit log (default 90)
-  --tenant-rate-limit N  requests per second for each top-level tenant; 0 for no limit (default 200)
-  --anonymous-rate-limit N  unauthenticated requests per second for each client address; 0 for no limit (default 50)
-  --log-level LEVEL   trace, debug, info, warn, error (default info)
-  --log-pretty        log readable lines instead of JSON
-  --check             check state consistency after every transaction (slow)
-
-Flags of restore and list-backups, for scheduled backups in a backup target:
-  --from LOCATION     S3 URL or directory of the target
-  --key-file FILE     recovery key of the target
-  --credentials-file FILE  for S3: sets AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY
-  --region NAME       S3 region
-
-Stop all coordinators before restore, migrate or recover.
-restore replaces the store with a backup from
-"keelson cluster backup create" and keeps the previous store in the data directory. migrate moves the
-cluster state from the embedded store in --data to the etcd in --store; --back reverses this.
-recover treats the contents of etcd as a restored backup; run it after etcd --force-new-cluster.
-renew-etcd-cert renews the etcd certificate that "keelson cluster init" put in DIR, if it is due.
+const NOTES = `Stop all coordinators before restore, migrate or recover.
+restore replaces the store with a backup from "keelson cluster backup create" and keeps the previous
+store in the data directory. migrate moves the cluster state from the embedded store in --data to the
+etcd in --store. recover treats the contents of etcd as a restored backup; run it after
+etcd --force-new-cluster. renew-etcd-cert renews the etcd certificate that "keelson cluster init" put
+in DIR, if it is due.
 
 Exit codes: 2 for invalid flags, 6 if a newer version wrote the store, 1 for other errors.
 
 Examples:
   keelson-coordinator run --data /var/lib/keelson --listen 0.0.0.0:7443 --advertise 10.0.0.1
   keelson-coordinator restore --data /var/lib/keelson backup.keelson
-  keelson-coordinator migrate --data /var/lib/keelson --store etcd://10.0.0.1:2379,10.0.0.2:2379
-`
+  keelson-coordinator migrate --data /var/lib/keelson --store etcd://10.0.0.1:2379,10.0.0.2:2379`
+
+function program() {
+  return defineProgram({
+    name: 'keelson-coordinator',
+    summary: 'Stores the cluster state, schedules VMs and volumes, and serves the API.',
+    usages: [
+      'run --data DIR [--listen HOST:PORT] [flags]',
+      'restore --data DIR [--store URL] FILE',
+      'restore --data DIR [--store URL] --from LOCATION --key-file FILE ID|latest',
+      'list-backups --from LOCATION --key-file FILE',
+      'migrate --data DIR --store URL [--back]',
+      'recover --data DIR --store URL',
+      'renew-etcd-cert DIR',
+    ],
+    notes: NOTES,
+  })
+    .option('--version', 'print the version')
+    .option('--data <DIR>', 'data directory (mode 0700)')
+    .option(
+      '--store <URL>',
+      'etcd://HOST:PORT[,…][/PREFIX]: shared etcd for high availability with leader election (default: an embedded store in --data)',
+    )
+    .option('--store-ca <FILE>', 'etcd CA certificate')
+    .option('--store-cert <FILE>', 'client certificate for mTLS with etcd')
+    .option('--store-key <FILE>', 'private key of --store-cert')
+    .option('--store-user <NAME>', 'etcd user')
+    .option('--store-password-file <FILE>', 'password of --store-user')
+    .optionsGroup('Flags of run:')
+    .option('--listen <HOST:PORT>', 'TLS address for the API, console and agents', '127.0.0.1:7443')
+    .option(
+      '--metrics-listen <[HOST:]PORT>',
+      'serve Prometheus metrics without TLS or authentication; loopback only unless HOST is given (default: disabled)',
+    )
+    .option(
+      '--advertise <NAME>',
+      'additional DNS name or IP address that clients use; may be repeated',
+      repeated,
+    )
+    .option(
+      '--servers <HOST:PORT[,…]>',
+      'addresses of all coordinators, written to the CLI context',
+    )
+    .option(
+      '--node <NAME>',
+      'with etcd: the node that this coordinator runs on (default: detected)',
+    )
+    .option(
+      '--cli-context <FILE>',
+      'write a CLI context with an admin token, unless FILE has a valid one',
+    )
+    .option(
+      '--store-defragment',
+      "defragment etcd's members in turn when half of their file is unused",
+    )
+    .option(
+      '--lease-seconds <N>',
+      "the leader's etcd lease, 2 to 300; longer suits slow servers but delays failover (default 2, or KEELSON_LEASE_SECONDS)",
+    )
+    .option(
+      '--spread-from <N>',
+      'from N nodes on, accept agent connections as a standby too',
+      '1000',
+    )
+    .option(
+      '--console-cert <FILE>',
+      'TLS certificate for browsers; selected by SNI, so nodes and the CLI must use other names',
+    )
+    .option('--console-key <FILE>', 'private key of --console-cert')
+    .option(
+      '--audit-days <N>',
+      'keep audit entries for up to N days; 0 disables the audit log',
+      String(DEFAULT_RETENTION.days),
+    )
+    .option(
+      '--tenant-rate-limit <N>',
+      'requests per second for each top-level tenant; 0 for no limit',
+      '200',
+    )
+    .option(
+      '--anonymous-rate-limit <N>',
+      'unauthenticated requests per second for each client address; 0 for no limit',
+      '50',
+    )
+    .option('--log-level <LEVEL>', 'trace, debug, info, warn, error', 'info')
+    .option('--log-pretty', 'log readable lines instead of JSON')
+    .option('--check', 'check state consistency after every transaction (slow)')
+    .optionsGroup('Flags of restore and list-backups, for scheduled backups in a backup target:')
+    .option('--from <LOCATION>', 'S3 URL or directory of the target')
+    .option('--key-file <FILE>', 'recovery key of the target')
+    .option('--credentials-file <FILE>', 'for S3: sets AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY')
+    .option('--region <NAME>', 'S3 region')
+    .optionsGroup('Flags of migrate:')
+    .option('--back', 'move the cluster state from etcd to the embedded store')
+}
+
+type Flags = ReturnType<ReturnType<typeof program>['opts']>
+
+/** What `--help` prints. */
+export const help = (): string => helpOf(program())
 
 /** Reads the command line; raises INVALID_ARGUMENT. */
 export function parseInvocation(args: readonly string[], env: NodeJS.ProcessEnv = {}): Invocation {
-  let parsed: ReturnType<typeof parse>
-  try {
-    parsed = parse(args)
-  } catch (cause) {
-    throw new KeelsonError('INVALID_ARGUMENT', (cause as Error).message)
-  }
-
-  const { values, positionals } = parsed
+  const { values, positionals } = parseFlags(program(), args)
   if (values.help) return { command: 'help' }
   if (values.version) return { command: 'version' }
 
@@ -161,7 +208,7 @@ export function parseInvocation(args: readonly string[], env: NodeJS.ProcessEnv 
 
   if (values.data === undefined) throw new KeelsonError('INVALID_ARGUMENT', '--data is missing')
 
-  const hasTarget = Object.keys(TARGET_FLAGS).some((flag) => flag in values)
+  const hasTarget = hasTargetFlag(values)
   if (command === 'restore') {
     const expected = hasTarget ? 'one backup ID, or "latest"' : 'one backup file'
     if (file === undefined || rest.length > 0) {
@@ -179,7 +226,7 @@ export function parseInvocation(args: readonly string[], env: NodeJS.ProcessEnv 
     const { etcd } = etcdOptions(values)
     if (etcd === undefined) throw new KeelsonError('INVALID_ARGUMENT', `${command} needs --store`)
     if (command === 'recover') return { command, dataDirectory: values.data, etcd }
-    return { command, dataDirectory: values.data, etcd, back: values.back }
+    return { command, dataDirectory: values.data, etcd, back: values.back === true }
   }
 
   return {
@@ -187,20 +234,20 @@ export function parseInvocation(args: readonly string[], env: NodeJS.ProcessEnv 
     options: {
       dataDirectory: values.data,
       listen: checkListen(values.listen),
-      metricsListen: metricsAddress(values['metrics-listen']),
-      advertise: values.advertise,
-      node: values.node,
-      servers: values.servers === '' ? [] : values.servers.split(','),
-      spreadFromNodes: checkCount(values['spread-from'], '--spread-from'),
-      cliContext: values['cli-context'],
-      auditDays: checkCount(values['audit-days'], '--audit-days'),
-      tenantRateLimit: checkCount(values['tenant-rate-limit'], '--tenant-rate-limit'),
-      anonymousRateLimit: checkCount(values['anonymous-rate-limit'], '--anonymous-rate-limit'),
-      logLevel: checkLevel(values['log-level']),
-      logPretty: values['log-pretty'],
-      checked: values.check,
-      ...leaseOptions(values['lease-seconds'] ?? env.KEELSON_LEASE_SECONDS),
-      ...(values['store-defragment'] && { defragmentsEtcd: true }),
+      metricsListen: metricsAddress(values.metricsListen ?? ''),
+      advertise: values.advertise ?? [],
+      node: values.node ?? '',
+      servers: values.servers ? values.servers.split(',') : [],
+      spreadFromNodes: checkCount(values.spreadFrom, '--spread-from'),
+      cliContext: values.cliContext ?? '',
+      auditDays: checkCount(values.auditDays, '--audit-days'),
+      tenantRateLimit: checkCount(values.tenantRateLimit, '--tenant-rate-limit'),
+      anonymousRateLimit: checkCount(values.anonymousRateLimit, '--anonymous-rate-limit'),
+      logLevel: checkLevel(values.logLevel),
+      logPretty: values.logPretty === true,
+      checked: values.check === true,
+      ...leaseOptions(values.leaseSeconds ?? env.KEELSON_LEASE_SECONDS),
+      ...(values.storeDefragment && { defragmentsEtcd: true }),
       ...consoleOptions(values),
       ...etcdOptions(values),
     },
@@ -216,9 +263,9 @@ function leaseOptions(text: string | undefined): Pick<RunOptions, 'leaseMs'> {
 }
 
 function consoleOptions({
-  'console-cert': path,
-  'console-key': keyPath,
-}: ReturnType<typeof parse>['values']): Pick<RunOptions, 'consoleCertificate'> {
+  consoleCert: path,
+  consoleKey: keyPath,
+}: Flags): Pick<RunOptions, 'consoleCertificate'> {
   if (path === undefined && keyPath === undefined) return {}
   if (path && keyPath) return { consoleCertificate: { path, keyPath } }
   throw new KeelsonError(
@@ -227,47 +274,9 @@ function consoleOptions({
   )
 }
 
-function parse(args: readonly string[]) {
-  return parseArgs({
-    args: [...args],
-    allowPositionals: true,
-    options: {
-      data: { type: 'string' },
-      listen: { type: 'string', default: '127.0.0.1:7443' },
-      'metrics-listen': { type: 'string', default: '' },
-      advertise: { type: 'string', multiple: true, default: [] },
-      servers: { type: 'string', default: '' },
-      node: { type: 'string', default: '' },
-      'lease-seconds': { type: 'string' },
-      'spread-from': { type: 'string', default: '1000' },
-      'cli-context': { type: 'string', default: '' },
-      'console-cert': { type: 'string' },
-      'console-key': { type: 'string' },
-      'audit-days': { type: 'string', default: String(DEFAULT_RETENTION.days) },
-      'anonymous-rate-limit': { type: 'string', default: '50' },
-      'tenant-rate-limit': { type: 'string', default: '200' },
-      'log-level': { type: 'string', default: 'info' },
-      'log-pretty': { type: 'boolean', default: false },
-      check: { type: 'boolean', default: false },
-      back: { type: 'boolean', default: false },
-      store: { type: 'string' },
-      'store-ca': { type: 'string' },
-      'store-cert': { type: 'string' },
-      'store-defragment': { type: 'boolean' },
-      'store-key': { type: 'string' },
-      'store-user': { type: 'string' },
-      'store-password-file': { type: 'string' },
-      ...TARGET_FLAGS,
-      help: { type: 'boolean', short: 'h', default: false },
-      version: { type: 'boolean', default: false },
-    },
-  })
-}
-
-function etcdOptions(values: ReturnType<typeof parse>['values']): Pick<RunOptions, 'etcd'> {
+function etcdOptions(values: Flags): Pick<RunOptions, 'etcd'> {
   const { store } = values
-  const others = Object.entries(values).filter(([name]) => name.startsWith('store-'))
-  if (store === undefined && others.length === 0) return {}
+  if (!Object.keys(values).some((flag) => flag.startsWith('store'))) return {}
 
   const match = /^etcd:\/\/([^/]+)(\/[!-~]*[^/])?\/?$/.exec(store ?? '')
   const endpoints = match?.[1]?.split(',') ?? []
@@ -278,8 +287,8 @@ function etcdOptions(values: ReturnType<typeof parse>['values']): Pick<RunOption
     )
   }
 
-  const { 'store-ca': authorityFile, 'store-cert': certificateFile, 'store-key': keyFile } = values
-  const { 'store-user': name, 'store-password-file': passwordFile } = values
+  const { storeCa: authorityFile, storeCert: certificateFile, storeKey: keyFile } = values
+  const { storeUser: name, storePasswordFile: passwordFile } = values
   if ((certificateFile === undefined) !== (keyFile === undefined)) {
     throw new KeelsonError('INVALID_ARGUMENT', '--store-cert and --store-key must be used together')
   }

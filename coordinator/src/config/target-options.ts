@@ -11,19 +11,18 @@ export interface TargetOptions {
   readonly credentialsFile: string | undefined
 }
 
-/** For `parseArgs`. */
-export const TARGET_FLAGS = {
-  from: { type: 'string' },
-  'key-file': { type: 'string' },
-  'credentials-file': { type: 'string' },
-  region: { type: 'string' },
-} as const
+const TARGET_FLAGS = ['from', 'keyFile', 'credentialsFile', 'region'] as const
 
-type TargetFlags = { readonly [Flag in keyof typeof TARGET_FLAGS]?: string | undefined }
+type TargetFlags = { readonly [Flag in (typeof TARGET_FLAGS)[number]]?: string | undefined }
+
+/** Whether any flag of a backup target is given. */
+export function hasTargetFlag(flags: TargetFlags): boolean {
+  return TARGET_FLAGS.some((flag) => flags[flag] !== undefined)
+}
 
 /** Raises INVALID_ARGUMENT. */
 export function targetOptions(flags: TargetFlags): TargetOptions {
-  const { 'credentials-file': credentialsFile, from, 'key-file': keyFile, region = '' } = flags
+  const { credentialsFile, from, keyFile, region = '' } = flags
   if (!from || !keyFile) {
     throw new KeelsonError('INVALID_ARGUMENT', 'a backup target needs --from and --key-file')
   }

@@ -3,8 +3,8 @@
  * from the command line, which every user of the host can read.
  */
 import { resolve } from 'node:path'
-import { parseArgs } from 'node:util'
 import { KeelsonError } from '@keelson/shared/errors'
+import { defineProgram, helpOf, parseFlags } from '@keelson/shared/flags'
 
 /** What the process was asked to do. */
 export type Invocation =
@@ -45,40 +45,63 @@ export interface BootstrapOptions {
   readonly logPretty: boolean
 }
 
-/** What `--help` prints. */
-export const HELP = `keelson-kubernetes connects a Kubernetes cluster to Keelson
-
-Usage:
-  keelson-kubernetes run --ca FILE --token-file FILE [flags]
-  keelson-kubernetes bootstrap --cli-context FILE --in-cluster
-
-Flags:
-  --ca FILE               Keelson cluster CA certificate, PEM
-  --token-file FILE       API token: keelson cluster token create --user kubernetes --role kubernetes
-  --server HOST:PORT[,…]  coordinator addresses (env KEELSON_SERVER; default 127.0.0.1:7443)
-  --csi-socket PATH       CSI controller socket for the sidecars (default /run/csi/csi.sock)
-  --kubeconfig FILE       run the controllers for storage classes, node labels and custom resources
-  --in-cluster            like --kubeconfig, but with the pod's service account
-  --scheduler-port PORT   serve the scheduler extender for data locality on this loopback port
-  --leader-lease NS/NAME  run the controllers and the extender only while holding this Lease
-  --health-port PORT      serve /healthz and /readyz on this port of all addresses
-  --cli-context FILE      for bootstrap: the admin context that a coordinator writes
-  --log-pretty            log readable lines instead of JSON
-
-Each node's agent serves the CSI node plugin: keelson-agent run --csi-socket PATH.
+const NOTES = `Each node's agent serves the CSI node plugin: keelson-agent run --csi-socket PATH.
 The Helm chart runs bootstrap, which keeps valid tokens in the Secrets of the agents and the layer.
 
 Example:
   keelson-kubernetes run --server 10.0.0.1:7443 --ca /etc/keelson/ca.pem \\
-    --token-file /etc/keelson/token
-`
+    --token-file /etc/keelson/token`
+
+function program() {
+  return defineProgram({
+    name: 'keelson-kubernetes',
+    summary: 'Connects a Kubernetes cluster to Keelson.',
+    usages: [
+      'run --ca FILE --token-file FILE [flags]',
+      'bootstrap --cli-context FILE --in-cluster',
+    ],
+    notes: NOTES,
+  })
+    .option('--version', 'print the version')
+    .option('--ca <FILE>', 'Keelson cluster CA certificate, PEM')
+    .option(
+      '--token-file <FILE>',
+      'API token: keelson cluster token create --user kubernetes --role kubernetes',
+    )
+    .option(
+      '--server <HOST:PORT[,…]>',
+      'coordinator addresses (env KEELSON_SERVER; default 127.0.0.1:7443)',
+    )
+    .option('--csi-socket <PATH>', 'CSI controller socket for the sidecars', '/run/csi/csi.sock')
+    .option(
+      '--kubeconfig <FILE>',
+      'run the controllers for storage classes, node labels and custom resources',
+    )
+    .option('--in-cluster', "like --kubeconfig, but with the pod's service account")
+    .option(
+      '--scheduler-port <PORT>',
+      'serve the scheduler extender for data locality on this loopback port',
+    )
+    .option(
+      '--leader-lease <NS/NAME>',
+      'run the controllers and the extender only while holding this Lease',
+    )
+    .option('--health-port <PORT>', 'serve /healthz and /readyz on this port of all addresses')
+    .option('--cli-context <FILE>', 'for bootstrap: the admin context that a coordinator writes')
+    .option('--log-pretty', 'log readable lines instead of JSON')
+}
+
+type Flags = ReturnType<ReturnType<typeof program>['opts']>
+
+/** What `--help` prints. */
+export const help = (): string => helpOf(program())
 
 /** Reads the command line; raises INVALID_ARGUMENT. */
 export function parseInvocation(
   args: readonly string[],
   env: Readonly<Record<string, string | undefined>> = {},
 ): Invocation {
-  const { positionals, values } = parse(args)
+  const { positionals, values } = parseFlags(program(), args)
   if (values.version) return { command: 'version' }
 
   const [command, unexpected] = positionals
@@ -86,30 +109,32 @@ export function parseInvocation(
   if (command !== 'run' && command !== 'bootstrap') throw usage(`unknown command "${command}"`)
   if (unexpected !== undefined) throw usage(`unexpected "${unexpected}"`)
 
-  const fileOf = (flag: 'ca' | 'cli-context' | 'token-file') => {
-    const path = values[flag]
+  const fileOf = (flag: string, path: string | undefined) => {
     if (path) return resolve(path)
-    throw usage(`--${flag} is missing; see --help`)
+    throw usage(`${flag} is missing; see --help`)
   }
 
   const kubernetes = kubernetesOf(values)
-  const logPretty = values['log-pretty']
+  const logPretty = values.logPretty === true
   if (command === 'bootstrap') {
     const { kubeconfig } = kubernetes
     if (kubeconfig === undefined) throw usage('bootstrap needs --kubeconfig or --in-cluster')
-    return { command, options: { cliContext: fileOf('cli-context'), kubeconfig, logPretty } }
+    return {
+      command,
+      options: { cliContext: fileOf('--cli-context', values.cliContext), kubeconfig, logPretty },
+    }
   }
 
   return {
     command,
     options: {
       servers: (values.server ?? env.KEELSON_SERVER ?? '127.0.0.1:7443').split(','),
-      authorityFile: fileOf('ca'),
-      tokenFile: fileOf('token-file'),
-      csiSocket: resolve(values['csi-socket']),
+      authorityFile: fileOf('--ca', values.ca),
+      tokenFile: fileOf('--token-file', values.tokenFile),
+      csiSocket: resolve(values.csiSocket),
       ...kubernetes,
-      leaderLease: leaseOf(values['leader-lease'], kubernetes.kubeconfig),
-      healthPort: portOf('--health-port', values['health-port']),
+      leaderLease: leaseOf(values.leaderLease, kubernetes.kubeconfig),
+      healthPort: portOf('--health-port', values.healthPort),
       logPretty,
     },
   }
@@ -117,10 +142,10 @@ export function parseInvocation(
 
 /** Never read from the environment, which may point to a production cluster. */
 function kubernetesOf({
-  'in-cluster': isInCluster,
+  inCluster: isInCluster,
   kubeconfig: file,
-  'scheduler-port': port,
-}: ReturnType<typeof parse>['values']): Pick<RunOptions, 'kubeconfig' | 'schedulerPort'> {
+  schedulerPort: port,
+}: Flags): Pick<RunOptions, 'kubeconfig' | 'schedulerPort'> {
   if (isInCluster && file !== undefined) {
     throw usage('--kubeconfig and --in-cluster are mutually exclusive')
   }
@@ -156,32 +181,6 @@ function leaseOf(lease: string | undefined, kubeconfig: string | undefined): str
   }
 
   return lease
-}
-
-function parse(args: readonly string[]) {
-  try {
-    return parseArgs({
-      args: [...args],
-      allowPositionals: true,
-      options: {
-        ca: { type: 'string' },
-        'token-file': { type: 'string' },
-        server: { type: 'string' },
-        'csi-socket': { type: 'string', default: '/run/csi/csi.sock' },
-        'in-cluster': { type: 'boolean', default: false },
-        kubeconfig: { type: 'string' },
-        'scheduler-port': { type: 'string' },
-        'leader-lease': { type: 'string' },
-        'health-port': { type: 'string' },
-        'cli-context': { type: 'string' },
-        'log-pretty': { type: 'boolean', default: false },
-        help: { type: 'boolean', short: 'h', default: false },
-        version: { type: 'boolean', default: false },
-      },
-    })
-  } catch (cause) {
-    throw usage((cause as Error).message)
-  }
 }
 
 function usage(message: string): KeelsonError {

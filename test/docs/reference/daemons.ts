@@ -1,17 +1,17 @@
 /** The daemon flag reference: the output of each daemon's --help. */
-import { HELP as AGENT_HELP } from '@keelson/agent/config'
-import { HELP as COORDINATOR_HELP } from '@keelson/coordinator/config'
-import { HELP as KUBERNETES_HELP } from '@keelson/kubernetes/config'
-import { SIM_HELP } from '../../../agent/src/sim/options.ts'
-import { FENCER_HELP } from '../../../coordinator/src/nodes/fencer/options.ts'
+import { help as agentHelp } from '@keelson/agent/config'
+import { help as coordinatorHelp } from '@keelson/coordinator/config'
+import { help as kubernetesHelp } from '@keelson/kubernetes/config'
+import { simHelp } from '../../../agent/src/sim/options.ts'
+import { fencerHelp } from '../../../coordinator/src/nodes/fencer/options.ts'
 import { fenced, type Page } from './page.ts'
 
 const DAEMONS: Readonly<Record<string, string>> = {
-  'keelson-coordinator': COORDINATOR_HELP,
-  'keelson-agent': AGENT_HELP,
-  'keelson-fencer': FENCER_HELP,
-  'keelson-kubernetes': KUBERNETES_HELP,
-  'keelson-sim-agent': SIM_HELP,
+  'keelson-coordinator': coordinatorHelp(),
+  'keelson-agent': agentHelp(),
+  'keelson-fencer': fencerHelp(),
+  'keelson-kubernetes': kubernetesHelp(),
+  'keelson-sim-agent': simHelp(),
 }
 
 export function daemonsPage(): Page {

@@ -9,12 +9,12 @@ import { adoptTransportLog, createChannel, openAddressBook } from '@keelson/shar
 import { createLogger } from '@keelson/shared/logging'
 import manifest from '../../../package.json' with { type: 'json' }
 import { readConfig, readTextFile } from './config.ts'
-import { FENCER_HELP, type FencerOptions, parseFencerOptions } from './options.ts'
+import { type FencerOptions, fencerHelp, parseFencerOptions } from './options.ts'
 import { runFencer } from './session.ts'
 
 try {
   const options = parseFencerOptions(process.argv.slice(2), process.env)
-  if (options === 'help') process.stdout.write(FENCER_HELP)
+  if (options === 'help') process.stdout.write(fencerHelp())
   else if (options === 'version') process.stdout.write(`${manifest.version}\n`)
   else await run(options)
 } catch (error) {

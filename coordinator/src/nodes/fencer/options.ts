@@ -1,29 +1,10 @@
 /** Flags of keelson-fencer. Secrets come from files, never from the command line. */
 import { hostname } from 'node:os'
-import { parseArgs } from 'node:util'
 import { KeelsonError } from '@keelson/shared/errors'
+import { defineProgram, helpOf, parseFlags } from '@keelson/shared/flags'
 import { checkName } from '@keelson/shared/model'
 
 const DIRECTORY = '/etc/keelson/fencer'
-
-/** What `--help` prints. */
-export const FENCER_HELP = `keelson-fencer powers failed nodes off through their BMCs, so that their VMs and volumes can fail over
-
-Usage:
-  keelson-fencer run [flags]
-
-Flags:
-  --server HOST:PORT[,…]  coordinator addresses (env KEELSON_SERVER; default 127.0.0.1:7443)
-  --config FILE           BMC addresses and credentials (default ${DIRECTORY}/bmcs.yaml)
-  --ca FILE               cluster CA certificate, PEM (default ${DIRECTORY}/ca.pem)
-  --token-file FILE       API token with the role fencer (default ${DIRECTORY}/token)
-  --data DIR              existing directory for learned coordinator addresses (env STATE_DIRECTORY; default: not saved)
-  --name NAME             name of this fencer; on a node, the node's name (default: the short host name)
-  --log-pretty            log readable lines instead of JSON
-
-Example:
-  keelson-fencer run --server 10.0.0.1:7443,10.0.0.2:7443,10.0.0.3:7443
-`
 
 /** How the fencer runs. */
 export interface FencerOptions {
@@ -36,17 +17,35 @@ export interface FencerOptions {
   readonly logPretty: boolean
 }
 
-const FLAGS = {
-  server: { type: 'string' },
-  config: { type: 'string', default: `${DIRECTORY}/bmcs.yaml` },
-  ca: { type: 'string', default: `${DIRECTORY}/ca.pem` },
-  'token-file': { type: 'string', default: `${DIRECTORY}/token` },
-  data: { type: 'string' },
-  name: { type: 'string' },
-  'log-pretty': { type: 'boolean', default: false },
-  help: { type: 'boolean', short: 'h' },
-  version: { type: 'boolean' },
-} as const
+function program() {
+  return defineProgram({
+    name: 'keelson-fencer',
+    summary:
+      'Powers failed nodes off through their BMCs, so that their VMs and volumes can fail over.',
+    usages: ['run [flags]'],
+    notes: 'Example:\n  keelson-fencer run --server 10.0.0.1:7443,10.0.0.2:7443,10.0.0.3:7443',
+  })
+    .option('--version', 'print the version')
+    .option(
+      '--server <HOST:PORT[,…]>',
+      'coordinator addresses (env KEELSON_SERVER; default 127.0.0.1:7443)',
+    )
+    .option('--config <FILE>', 'BMC addresses and credentials', `${DIRECTORY}/bmcs.yaml`)
+    .option('--ca <FILE>', 'cluster CA certificate, PEM', `${DIRECTORY}/ca.pem`)
+    .option('--token-file <FILE>', 'API token with the role fencer', `${DIRECTORY}/token`)
+    .option(
+      '--data <DIR>',
+      'existing directory for learned coordinator addresses (env STATE_DIRECTORY; default: not saved)',
+    )
+    .option(
+      '--name <NAME>',
+      "name of this fencer; on a node, the node's name (default: the short host name)",
+    )
+    .option('--log-pretty', 'log readable lines instead of JSON')
+}
+
+/** What `--help` prints. */
+export const fencerHelp = (): string => helpOf(program())
 
 /** Reads the command line; throws INVALID_ARGUMENT. */
 export function parseFencerOptions(
@@ -54,7 +53,7 @@ export function parseFencerOptions(
   env: Readonly<Record<string, string | undefined>>,
 ): FencerOptions | 'help' | 'version' {
   try {
-    const { positionals, values } = parseArgs({ args, allowPositionals: true, options: FLAGS })
+    const { positionals, values } = parseFlags(program(), args)
     const command = positionals.join(' ')
     if (values.version) return 'version'
     if (values.help || command === '') return 'help'
@@ -69,9 +68,9 @@ export function parseFencerOptions(
       dataDirectory: values.data ?? env.STATE_DIRECTORY,
       configFile: values.config,
       caFile: values.ca,
-      tokenFile: values['token-file'],
+      tokenFile: values.tokenFile,
       name,
-      logPretty: values['log-pretty'],
+      logPretty: values.logPretty === true,
     }
   } catch (error) {
     throw new KeelsonError('INVALID_ARGUMENT', `${(error as Error).message}; see --help`)

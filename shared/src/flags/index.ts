@@ -1,0 +1,2 @@
+/** The command lines of the daemons. */
+export * from './command-line.ts'
