@@ -153,7 +153,7 @@ async function migrateWithAgents(pair: Pair, isRelayed: boolean): Promise<Sample
 /** With the agents' kind of certificates and DH parameters, and QEMU's default of two channels. */
 async function migrateWithVirsh(pair: Pair): Promise<Sample> {
   const [from, to] = sourceAndTarget(pair)
-  const credentials = createMigrationCredentials()
+  const credentials = await createMigrationCredentials()
   for (const [{ libvirt }, role] of [
     [from, 'client'],
     [to, 'server'],

@@ -181,7 +181,7 @@ it("replaces a node certificate that was issued while the coordinator's clock wa
 it("renews an expired node certificate only for a caller with both its private key and the node's machine.key", async () => {
   await enrollAMonthAgo('n1')
   const { authorityPem, certificatePem, privateKeyPem } = await identityOf('n1')
-  const { csrPem, privateKeyPem: otherKey } = createSigningRequest('n1')
+  const { csrPem, privateKeyPem: otherKey } = await createSigningRequest('n1')
   const machineKey = await storeOf('n1').machineKey()
   const valid = {
     certificatePem,
@@ -249,7 +249,7 @@ it('lists the obstacles to retiring the old CA, and readmits a node that missed 
   // Released agents send no machine key, and stay with the old CA.
   const old = await identityOf('n1')
   const channel = open({ servers, certificates: createCertificateSource(old.authorityPem, old) })
-  const { csrPem } = createSigningRequest('n1')
+  const { csrPem } = await createSigningRequest('n1')
   const renew = () => callUnary(channel, EnrollmentServiceService.renewCertificate, { csrPem })
   const { caPem: authorityPem, certificatePem } = await renew()
   expect(trustedCasOf({ ...old, authorityPem, certificatePem }).issuer).toBe(

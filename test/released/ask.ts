@@ -91,7 +91,7 @@ async function ask(channel: Channel, name: string, json: object): Promise<Answer
 async function askAsHost(served: Served, joinToken: string): Promise<Answers> {
   const servers = [served.server]
   const node = 'sim-new'
-  const { csrPem, privateKeyPem } = createSigningRequest(node)
+  const { csrPem, privateKeyPem } = await createSigningRequest(node)
   const anybody = createChannel({ servers, authorityPem: served.authorityPem })
   const machineKey = 'k'.repeat(32)
   const { enroll, renewCertificate } = api.EnrollmentServiceService

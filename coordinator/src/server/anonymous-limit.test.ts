@@ -54,7 +54,7 @@ it('a flood of anonymous requests is rate-limited, but users, enrolling nodes an
   const request = {
     joinToken: (created as { token: string }).token,
     node: 'n1',
-    csrPem: createSigningRequest('n1').csrPem,
+    csrPem: (await createSigningRequest('n1')).csrPem,
     labels: {},
     machineKey: 'k'.repeat(32),
   }

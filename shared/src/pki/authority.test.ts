@@ -44,7 +44,10 @@ function der(pem: string): Buffer {
 }
 
 async function agentCertificate(from: CertificateAuthority, nodeName = 'n1', clusterId = 'c1') {
-  return signAgentCertificate(from, createSigningRequest(nodeName).csrPem, { nodeName, clusterId })
+  return signAgentCertificate(from, (await createSigningRequest(nodeName)).csrPem, {
+    nodeName,
+    clusterId,
+  })
 }
 
 describe('the certificate authority', () => {
@@ -146,7 +149,7 @@ describe('the certificate authority', () => {
 describe('agent certificates', () => {
   it("contain the requested public key and the node's name, allow only client authentication, and last a day", async () => {
     const ca = await authority()
-    const request = createSigningRequest('n1')
+    const request = await createSigningRequest('n1')
     const pem = await signAgentCertificate(ca, request.csrPem, { nodeName: 'n1', clusterId: 'c1' })
     const certificate = new X509Certificate(pem)
     const spki = { type: 'spki', format: 'pem' } as const
@@ -162,7 +165,7 @@ describe('agent certificates', () => {
   })
 
   it('ignore the name in the signing request', async () => {
-    const request = createSigningRequest('admin')
+    const request = await createSigningRequest('admin')
     const pem = await signAgentCertificate(await authority(), request.csrPem, {
       nodeName: 'n2',
       clusterId: 'c1',
@@ -173,13 +176,13 @@ describe('agent certificates', () => {
   })
 
   /** A signed request whose public key was swapped, to obtain a certificate for another key. */
-  function strangersKey(): string {
+  async function strangersKey(): Promise<string> {
     const spki = ({ privateKeyPem }: { privateKeyPem: string }) =>
       createPublicKey(privateKeyPem).export({ type: 'spki', format: 'der' })
 
-    const mine = createSigningRequest('n1')
+    const mine = await createSigningRequest('n1')
     const bytes = Buffer.from(mine.csrPem.replace(/-----.*-----/g, ''), 'base64')
-    bytes.set(spki(createSigningRequest('n1')), bytes.indexOf(spki(mine)))
+    bytes.set(spki(await createSigningRequest('n1')), bytes.indexOf(spki(mine)))
 
     const label = 'CERTIFICATE REQUEST-----'
     return `-----BEGIN ${label}\n${bytes.toString('base64')}\n-----END ${label}\n`
@@ -202,7 +205,11 @@ describe('agent certificates', () => {
   it.each([
     ['garbage', () => 'hello', /cannot be read/],
     ['a certificate', async () => (await authority()).certificatePem, /cannot be read/],
-    ['a cut one', () => createSigningRequest('n1').csrPem.slice(0, 200), /cannot be read/],
+    [
+      'a cut one',
+      async () => (await createSigningRequest('n1')).csrPem.slice(0, 200),
+      /cannot be read/,
+    ],
     ['a huge one', () => 'x'.repeat(20_000), /20000 bytes, more than 16384/],
     ['an RSA key', rsaRequest, /key is RSASSA-PKCS1-v1_5, not P-256/],
     ['a key the sender does not hold', strangersKey, /not signed with its own key/],
@@ -216,7 +223,7 @@ describe('agent certificates', () => {
   it.each(['', 'N1', 'n1/../n2', 'n1, URI:keelson://c1/node/n2', '-n1', 'n'.repeat(64), 'n1\n'])(
     'are not signed for the node name %j',
     async (nodeName) => {
-      const { csrPem } = createSigningRequest('n1')
+      const { csrPem } = await createSigningRequest('n1')
       await expect(
         signAgentCertificate(await authority(), csrPem, { nodeName, clusterId: 'c1' }),
       ).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' })
@@ -252,7 +259,7 @@ describe('identityOf', () => {
   })
 
   it('refuses the certificate of an earlier node with the same name by its UID, so clock skew does not matter', async () => {
-    const { csrPem } = createSigningRequest('n1')
+    const { csrPem } = await createSigningRequest('n1')
     const request = { nodeName: 'n1', nodeUid: 'u1', clusterId: 'c1' }
     const certificate = der(await signAgentCertificate(await authority(), csrPem, request))
     const ask = (uid: string, createdAt: number) => () =>

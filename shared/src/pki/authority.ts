@@ -1,7 +1,7 @@
 /**
  * The cluster CA, created at the coordinator's first start. It issues three kinds of certificate
  * that are not interchangeable: coordinator server, agent client (for exactly one node), and
- * coordinator client. The certificate library loads on first use, because agents do not need it.
+ * coordinator client.
  */
 import { createPrivateKey, type webcrypto, X509Certificate } from 'node:crypto'
 import { assert, KeelsonError } from '../errors/index.ts'
@@ -14,8 +14,8 @@ import {
   nodeUri,
   validityOf,
 } from './certificate.ts'
+import { ALGORITHM, exportKey, generateKeys, library, toPem } from './x509.ts'
 
-const ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' }
 const DAY_MS = 24 * 3_600_000
 const AUTHORITY_VALID_FOR_MS = 3650 * DAY_MS
 /**
@@ -76,7 +76,7 @@ export async function createAuthority(
   options: AuthorityOptions & { readonly name: string },
 ): Promise<KeyPairPem> {
   const x509 = await library()
-  const keys = await crypto.subtle.generateKey(ALGORITHM, true, ['sign', 'verify'])
+  const keys = await generateKeys()
   const madeAt = Math.max(options.clock.now(), EARLIEST_TIME)
   const certificate = await x509.X509CertificateGenerator.createSelfSigned({
     name: commonName(options.name),
@@ -94,7 +94,7 @@ export async function createAuthority(
     ],
   })
 
-  return { certificatePem: toPem(certificate), privateKeyPem: await exportKey(keys.privateKey) }
+  return { certificatePem: toPem(certificate), privateKeyPem: exportKey(keys.privateKey) }
 }
 
 /** Takes up a stored authority. Raises DATA_LOSS when they do not belong together. */
@@ -157,7 +157,7 @@ export async function issueServerCertificate(
   authority: CertificateAuthority,
   request: ServerCertificateRequest,
 ): Promise<KeyPairPem> {
-  const keys = await crypto.subtle.generateKey(ALGORITHM, true, ['sign', 'verify'])
+  const keys = await generateKeys()
   const leaf = await authority.sign({
     commonName: request.commonName,
     publicKey: keys.publicKey,
@@ -172,7 +172,7 @@ export async function issueServerCertificate(
 
   return {
     certificatePem: leaf + authority.certificatePem,
-    privateKeyPem: await exportKey(keys.privateKey),
+    privateKeyPem: exportKey(keys.privateKey),
   }
 }
 
@@ -182,7 +182,7 @@ export async function issueCoordinatorClient(
   clusterId: string,
   validForMs: number,
 ): Promise<KeyPairPem> {
-  const keys = await crypto.subtle.generateKey(ALGORITHM, true, ['sign', 'verify'])
+  const keys = await generateKeys()
   const certificatePem = await authority.sign({
     commonName: 'keelson-coordinator',
     publicKey: keys.publicKey,
@@ -191,7 +191,7 @@ export async function issueCoordinatorClient(
     validForMs,
   })
 
-  return { certificatePem, privateKeyPem: await exportKey(keys.privateKey) }
+  return { certificatePem, privateKeyPem: exportKey(keys.privateKey) }
 }
 
 /** Whom an agent's certificate names; the caller has decided that the requester is this node. */
@@ -295,20 +295,4 @@ function commonName(name: string): { CN: string[] }[] {
 /** 128 random bits whose first nibble makes the number positive and of full length. */
 function serialNumber(rng: Rng): string {
   return `4${rng.hex(16).slice(1)}`
-}
-
-function toPem(certificate: { toString(format: 'pem'): string }): string {
-  return `${certificate.toString('pem').trim()}\n`
-}
-
-async function exportKey(key: CryptoKey): Promise<string> {
-  const base64 = Buffer.from(await crypto.subtle.exportKey('pkcs8', key)).toString('base64')
-  const lines = base64.match(/.{1,64}/g) ?? []
-  return `-----BEGIN PRIVATE KEY-----\n${lines.join('\n')}\n-----END PRIVATE KEY-----\n`
-}
-
-/** The library finds its parts by decorators, which want this polyfill loaded first. */
-async function library(): Promise<typeof import('@peculiar/x509')> {
-  await import('reflect-metadata')
-  return import('@peculiar/x509')
 }

@@ -1,10 +1,6 @@
-/**
- * Creates a node's private key, which never leaves it, and its PKCS #10 signing request. The
- * request is encoded here, because the certificate library would cost the agent 20 MiB of memory.
- */
-import { generateKeyPairSync } from 'node:crypto'
+/** Creates a node's private key, which never leaves it, and its PKCS #10 signing request. */
 import { nodeUri } from './certificate.ts'
-import { ASN1_TAG, der, distinguishedName, encodePem, signDer } from './der.ts'
+import { ALGORITHM, exportKey, generateKeys, library, toPem } from './x509.ts'
 
 /** A certificate signing request and the private key it belongs to. */
 export interface SigningRequest {
@@ -17,20 +13,15 @@ export interface SigningRequest {
  * Makes a P-256 key and a request for `nodeName`. The name in the request is for people who read
  * it; the authority decides what the certificate says. Raises INVALID_ARGUMENT for a bad name.
  */
-export function createSigningRequest(nodeName: string): SigningRequest {
+export async function createSigningRequest(nodeName: string): Promise<SigningRequest> {
   nodeUri('any', nodeName)
-  const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' })
-  const info = der(
-    ASN1_TAG.sequence,
-    der(ASN1_TAG.integer, Buffer.from([0])),
-    distinguishedName(nodeName),
-    publicKey.export({ type: 'spki', format: 'der' }),
-    // No attributes.
-    der(ASN1_TAG.explicit0),
-  )
+  const x509 = await library()
+  const keys = await generateKeys()
+  const request = await x509.Pkcs10CertificateRequestGenerator.create({
+    name: [{ CN: [nodeName] }],
+    keys,
+    signingAlgorithm: ALGORITHM,
+  })
 
-  return {
-    csrPem: encodePem('CERTIFICATE REQUEST', signDer(info, privateKey)),
-    privateKeyPem: privateKey.export({ type: 'pkcs8', format: 'pem' }).toString(),
-  }
+  return { csrPem: toPem(request), privateKeyPem: exportKey(keys.privateKey) }
 }

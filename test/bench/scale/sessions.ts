@@ -57,7 +57,7 @@ const DIALS_PER_TICK = 50
 
 const order = JSON.parse(process.argv[2]!) as SessionsOrder
 const authority = await loadAuthority(order.authority, { clock: systemClock, rng: systemRng })
-const { privateKeyPem } = createSigningRequest('everybody')
+const { privateKeyPem } = await createSigningRequest('everybody')
 const publicKey = new Uint8Array(
   createPublicKey(privateKeyPem).export({ type: 'spki', format: 'der' }),
 )

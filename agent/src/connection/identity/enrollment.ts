@@ -51,7 +51,7 @@ export async function enroll(request: EnrollmentRequest): Promise<Identity> {
     fetchPinnedAuthority(server, token.fingerprint, { signal }),
   )
 
-  const { csrPem, privateKeyPem } = createSigningRequest(node)
+  const { csrPem, privateKeyPem } = await createSigningRequest(node)
   const { machineKey, labels } = request
   const joinToken = request.joinToken.trim()
   const response = await callOnce(
@@ -86,7 +86,7 @@ export async function renew(
   identity: Identity,
   { isExpired, machineKey, servers, signal }: RenewalRequest,
 ): Promise<Identity> {
-  const { csrPem, privateKeyPem } = createSigningRequest(identity.node)
+  const { csrPem, privateKeyPem } = await createSigningRequest(identity.node)
   const { caPem, certificatePem } = isExpired
     ? await callOnce(
         { servers, authorityPem: identity.authorityPem },

@@ -35,7 +35,7 @@ describe('peer nodes', () => {
     change: object = {},
     by = authority,
   ): Promise<PeerCredentials> {
-    const { csrPem, privateKeyPem } = createSigningRequest(node)
+    const { csrPem, privateKeyPem } = await createSigningRequest(node)
     const request = { nodeName: node, nodeUid: `uid-${node}`, clusterId: 'cluster-1', ...change }
     const certificatePem = await signAgentCertificate(by, csrPem, request)
     const { certificatePem: authorityPem } = authority

@@ -12,7 +12,7 @@ let source: ReturnType<typeof createCertificateSource>
 const { signal } = new AbortController()
 
 async function certificate() {
-  const { csrPem, privateKeyPem } = createSigningRequest('n1')
+  const { csrPem, privateKeyPem } = await createSigningRequest('n1')
   const request = { nodeName: 'n1', clusterId: CLUSTER }
   const certificatePem = await signAgentCertificate(coordinator.authority, csrPem, request)
   return { certificatePem, privateKeyPem }

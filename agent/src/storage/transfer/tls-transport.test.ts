@@ -33,7 +33,7 @@ function transferTo(node: string): DesiredTransfer {
 }
 
 async function transportOf(nodeName: string): Promise<TransferTransport> {
-  const { csrPem, privateKeyPem } = createSigningRequest(nodeName)
+  const { csrPem, privateKeyPem } = await createSigningRequest(nodeName)
   const request = { nodeName, nodeUid: `uid-${nodeName}`, clusterId: 'c1' }
   const certificatePem = await signAgentCertificate(authority, csrPem, request)
   const proof = {

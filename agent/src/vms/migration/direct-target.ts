@@ -44,7 +44,7 @@ export async function reserveDirectMigration(
 ): Promise<MigrationReservation> {
   const lease = tlsDirectory.lease()
   try {
-    const { client, server } = createMigrationCredentials()
+    const { client, server } = await createMigrationCredentials()
     await lease.install('server', server)
 
     const { listener, port } = await listenOnFreePort(address)

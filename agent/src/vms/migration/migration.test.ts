@@ -318,7 +318,10 @@ describe('a direct (QEMU-to-QEMU) live migration', () => {
 
   it("refuses a source that has another migration's certificate", async () => {
     const [from, to] = sourceAndTarget()
-    const [{ server }, { client }] = [createMigrationCredentials(), createMigrationCredentials()]
+    const [{ server }, { client }] = [
+      await createMigrationCredentials(),
+      await createMigrationCredentials(),
+    ]
 
     // The source trusts the target, so only the target can refuse.
     const trusting = { ...client, authorityPem: client.authorityPem + server.authorityPem }

@@ -13,7 +13,7 @@ import { createMigrationCredentials } from '@keelson/shared/pki'
 import { beforeEach, expect, it } from 'vitest'
 import { openTlsDirectory } from './tls-directory.ts'
 
-const { client, server } = createMigrationCredentials()
+const { client, server } = await createMigrationCredentials()
 let root: string
 const path = (name = ''): string => join(root, 'etc/pki/qemu', name)
 const configure = (text: string): void => writeFileSync(join(root, 'etc/libvirt/qemu.conf'), text)

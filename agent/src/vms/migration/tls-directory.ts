@@ -7,7 +7,7 @@
 import { chmod, chown, mkdir, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { KeelsonError } from '@keelson/shared/errors'
-import { dhParametersPem, type MigrationCredentials } from '@keelson/shared/pki'
+import { DH_PARAMETERS_PEM, type MigrationCredentials } from '@keelson/shared/pki'
 
 /** A node's certificate directory. */
 export interface TlsDirectory {
@@ -88,7 +88,7 @@ async function install(
     'ca-cert.pem': credentials.authorityPem,
     [`${role}-cert.pem`]: credentials.certificatePem,
     [`${role}-key.pem`]: credentials.privateKeyPem,
-    ...(role === 'server' && { 'dh-params.pem': dhParametersPem() }),
+    ...(role === 'server' && { 'dh-params.pem': DH_PARAMETERS_PEM }),
   }
 
   for (const [name, text] of Object.entries(files)) {

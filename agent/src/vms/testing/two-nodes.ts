@@ -76,7 +76,7 @@ export async function issueIdentities(directory: string): Promise<void> {
   )
 
   for (const node of ['n1', 'n2']) {
-    const { csrPem, privateKeyPem } = createSigningRequest(node)
+    const { csrPem, privateKeyPem } = await createSigningRequest(node)
     const request = { nodeName: node, nodeUid: `uid-${node}`, clusterId: CLUSTER }
     await createIdentityStore(join(directory, node), systemRng).save({
       node,

@@ -26,7 +26,7 @@ const RESET = {
   'ResetType@Redfish.AllowableValues': ['ForceOn', 'ForceOff'],
 }
 
-const { certificatePem: cert, privateKeyPem: key } = createMigrationCredentials().server
+const { certificatePem: cert, privateKeyPem: key } = (await createMigrationCredentials()).server
 
 /** Each wait ends at once and counts as ten seconds. */
 function hurriedClock(): Clock {

@@ -118,7 +118,7 @@ async function startCoordinator({ forwards = true } = {}) {
 
 /** Makes a function that opens sessions of a host, all on one connection. */
 async function nodeAt(address: string, nodeName = 'n1') {
-  const { csrPem, privateKeyPem } = createSigningRequest(nodeName)
+  const { csrPem, privateKeyPem } = await createSigningRequest(nodeName)
   const request = { nodeName, clusterId: 'c1', validForMs }
   const certificatePem = await signAgentCertificate(authority, csrPem, request)
   const certificates = createCertificateSource(authorityPem, { certificatePem, privateKeyPem })

@@ -72,7 +72,7 @@ describe('the client of an etcd that requires certificates', () => {
 
   /** Gives the coordinator a certificate that was made so long ago, for an hour. */
   async function renew(ageMs = 0) {
-    const { csrPem, privateKeyPem } = createSigningRequest('coordinator')
+    const { csrPem, privateKeyPem } = await createSigningRequest('coordinator')
     const certificatePem = await signAgentCertificate(await authority(ageMs), csrPem, {
       nodeName: 'coordinator',
       clusterId: 'c1',
@@ -99,7 +99,7 @@ describe('the client of an etcd that requires certificates', () => {
   })
 
   it('refuses a key that does not match the certificate', async () => {
-    const { privateKeyPem } = createSigningRequest('coordinator')
+    const { privateKeyPem } = await createSigningRequest('coordinator')
     await put('own.key', privateKeyPem)
     const making = createEtcdClient({ endpoints: [etcd.endpoint], tls })
     await expect(making).rejects.toThrow('own.key is not the key of')
