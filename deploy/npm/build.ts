@@ -114,8 +114,12 @@ const withoutMakers: Plugin = {
     handler: (code) =>
       code.replace(/^ {2}(fromJSON|fromPartial|create)\b.*\n[\s\S]*?^ {2}\},\n/gm, ''),
   },
-  renderChunk(code) {
-    if (/\.from(JSON|Partial)\(/.test(code)) {
+  renderChunk(_, { modules }) {
+    // Libraries have methods of the same names.
+    const ours = Object.entries(modules).filter(
+      ([id]) => !relative(ROOT, id).startsWith('node_modules/'),
+    )
+    if (ours.some(([, { code }]) => /\.from(JSON|Partial)\(/.test(code ?? ''))) {
       this.error('fromJSON or fromPartial is used, and left out')
     }
   },
