@@ -121,10 +121,7 @@ export function refuseTakenName(kind: NamedKind, name: string, why: string): nev
 }
 
 /** The rule for a field that a kind declares. */
-export function declaredRule(declared: Reference | 'plain'): FieldRule {
-  if (declared === 'plain') return plain
-
-  const { access, kind } = declared
+export function declaredRule({ access, kind }: Reference): FieldRule {
   // A new name is in the tenant's own scope, so it can collide with no other tenant's.
   if (access === 'new') return plain
   return access === 'see' || access === 'filter' ? see : { own, use }[access](kind)
