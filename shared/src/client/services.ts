@@ -36,45 +36,46 @@ type Call<Method> = Method extends {
 /** The methods of a service. */
 export type Service<Methods> = { readonly [Name in keyof Methods]: Call<Methods[Name]> }
 
+/** Names instead of values: the npm package's declarations are generated without inference. */
 const SERVICES = {
-  apps: api.AppServiceService,
-  audit: api.AuditServiceService,
-  backups: api.BackupServiceService,
-  backupTargets: api.BackupTargetServiceService,
-  bridges: api.BridgeServiceService,
-  cluster: api.ClusterServiceService,
-  consoles: api.ConsoleServiceService,
-  disks: api.DiskServiceService,
-  events: api.EventServiceService,
-  floatingIps: api.FloatingIpServiceService,
-  hardwareProfiles: api.HardwareProfileServiceService,
-  images: api.ImageServiceService,
-  loadBalancers: api.LoadBalancerServiceService,
-  networks: api.NetworkServiceService,
-  nodes: api.NodeServiceService,
-  oidc: api.OidcServiceService,
-  notificationTargets: api.NotificationTargetServiceService,
-  operations: api.OperationServiceService,
-  placement: api.PlacementServiceService,
-  replication: api.ReplicationServiceService,
-  resources: api.ResourceServiceService,
-  routers: api.RouterServiceService,
-  schedules: api.ScheduleServiceService,
-  securityGroups: api.SecurityGroupServiceService,
-  settings: api.SettingServiceService,
-  snapshots: api.SnapshotServiceService,
-  sshKeys: api.SshKeyServiceService,
-  storageClasses: api.StorageClassServiceService,
-  storagePools: api.StoragePoolServiceService,
-  tenants: api.TenantServiceService,
-  virtualMachines: api.VirtualMachineServiceService,
-  vmSnapshots: api.VmSnapshotServiceService,
-  volumes: api.VolumeServiceService,
-}
+  apps: 'AppServiceService',
+  audit: 'AuditServiceService',
+  backups: 'BackupServiceService',
+  backupTargets: 'BackupTargetServiceService',
+  bridges: 'BridgeServiceService',
+  cluster: 'ClusterServiceService',
+  consoles: 'ConsoleServiceService',
+  disks: 'DiskServiceService',
+  events: 'EventServiceService',
+  floatingIps: 'FloatingIpServiceService',
+  hardwareProfiles: 'HardwareProfileServiceService',
+  images: 'ImageServiceService',
+  loadBalancers: 'LoadBalancerServiceService',
+  networks: 'NetworkServiceService',
+  nodes: 'NodeServiceService',
+  oidc: 'OidcServiceService',
+  notificationTargets: 'NotificationTargetServiceService',
+  operations: 'OperationServiceService',
+  placement: 'PlacementServiceService',
+  replication: 'ReplicationServiceService',
+  resources: 'ResourceServiceService',
+  routers: 'RouterServiceService',
+  schedules: 'ScheduleServiceService',
+  securityGroups: 'SecurityGroupServiceService',
+  settings: 'SettingServiceService',
+  snapshots: 'SnapshotServiceService',
+  sshKeys: 'SshKeyServiceService',
+  storageClasses: 'StorageClassServiceService',
+  storagePools: 'StoragePoolServiceService',
+  tenants: 'TenantServiceService',
+  virtualMachines: 'VirtualMachineServiceService',
+  vmSnapshots: 'VmSnapshotServiceService',
+  volumes: 'VolumeServiceService',
+} as const
 
 /** Every service of the API by what it is about. */
 export type Services = {
-  readonly [Name in keyof typeof SERVICES]: Service<(typeof SERVICES)[Name]>
+  readonly [Name in keyof typeof SERVICES]: Service<(typeof api)[(typeof SERVICES)[Name]]>
 }
 
 /** What all calls over one channel have in common. */
@@ -88,7 +89,8 @@ export interface Calling {
 
 /** All services over one channel. */
 export function servicesOf(calling: Calling): Services {
-  const services = Object.entries<ServiceMethods>(SERVICES).map(([name, methods]) => {
+  const services = Object.entries(SERVICES).map(([name, service]) => {
+    const methods = generated<ServiceMethods>(service)
     const calls = Object.entries(methods).map(([method, definition]) => [
       method,
       callOf(calling, method, definition),
@@ -149,8 +151,11 @@ interface Message {
 
 /** The contract names each request after its method; its linter sees to that. */
 function requestOf(method: string): Message {
-  const type = `${method[0]!.toUpperCase()}${method.slice(1)}Request`
-  const message = (api as unknown as Readonly<Record<string, Message | undefined>>)[type]
-  assert(message !== undefined, `the contract has no ${type}`)
-  return message
+  return generated(`${method[0]!.toUpperCase()}${method.slice(1)}Request`)
+}
+
+function generated<Definition>(name: string): Definition {
+  const definition = (api as unknown as Readonly<Record<string, Definition | undefined>>)[name]
+  assert(definition !== undefined, `the contract has no ${name}`)
+  return definition
 }
