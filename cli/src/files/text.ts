@@ -9,8 +9,8 @@ import { unreadableFileError, usageError } from '../errors/index.ts'
 const LARGEST_BYTES = 1024 ** 2
 
 /**
- * The text of a file, as `decodeText` returns it. A usage error, which calls the file `shown`, if it
- * is missing, too large or cannot be decoded.
+ * The text of a file, as `decodeText` returns it. A usage error, which calls the file `shown`, if
+ * it is missing, too large or cannot be decoded.
  */
 export async function readText(path: string, shown: string = path): Promise<string> {
   return decodeText(await readBytes(path, shown), shown)

@@ -315,7 +315,7 @@ function deadlineOf({ timeoutMs }: CallOptions): number {
   return timeoutMs === undefined ? Number.POSITIVE_INFINITY : Date.now() + timeoutMs
 }
 
-/** A plain grpc-js server overflows on a long timeout, which is rounded up to seconds on the wire. */
+/** A plain grpc-js server overflows on a long timeout, which the wire rounds up to seconds. */
 export function sentDeadline(deadline: number): grpc.CallOptions {
   return deadline - Date.now() < LONGEST_TIMER_MS - 1_000 ? { deadline } : {}
 }

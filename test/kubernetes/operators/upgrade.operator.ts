@@ -44,7 +44,7 @@ const PARTS = [
   'rabbitmq-topology-operator',
 ]
 
-/** What that release pins, and the base image that its PostgreSQL keeps, by the image that is built. */
+/** That release's pins, and the base image that its PostgreSQL keeps, by the built image. */
 const OTHER_TAGS: Readonly<Record<string, readonly string[]>> = {
   'ghcr.io/cloudnative-pg/postgresql': ['15.15', '15.19-standard-bullseye'],
   'docker.io/library/mariadb': ['11.8.5'],

@@ -9,8 +9,8 @@ import {
   type StateView,
   type Write,
 } from '../../state/index.ts'
+import { OWNED_KINDS } from '../across-kinds/ownership.ts'
 import { refuseInvalid } from '../common/refuse.ts'
-import { OWNED_KINDS } from '../ownership.ts'
 
 /** Leaves space in a transaction for the status and for related records. */
 const MAX_SPEC_BYTES = 512 * 1024

@@ -4,10 +4,10 @@ import { createDraft, type Stamp, type StateView } from '../../../state/index.ts
 import { changeOwner } from '../../backups/backup/owner.ts'
 import type { Decision } from '../../common/command.ts'
 import { decideDeleteGroup, decideUpdateGroup } from '../../networks/security-group/group.ts'
-import { decideRemoveTenant } from '../../tenant-removal.ts'
 import { decideDeleteVirtualMachine } from '../../vms/vm/delete.ts'
 import { type Item, isKeptBackup } from './inventory.ts'
 import { deletableKinds, type Target } from './owned-kinds.ts'
+import { decideRemoveTenant } from './remove-tenant.ts'
 
 /** The options of a cascading deletion. */
 export interface DeletionOptions {

@@ -1,7 +1,7 @@
 import { type GroupRule, NO_RULES, type VirtualMachine } from '@keelson/shared/model'
 import { expect, it } from 'vitest'
 import { createPopulatedWorld, vmSpec } from '../../../testing/index.ts'
-import { decide } from '../../decide.ts'
+import { decide } from '../../every-decision/decide.ts'
 
 it('records a VM on the node where KubeVirt reports it running, and marks it noncompliant if its placement rules are violated', () => {
   const world = createPopulatedWorld()

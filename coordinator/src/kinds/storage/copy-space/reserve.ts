@@ -18,7 +18,7 @@ import {
   effectivePolicy,
   type PoolLocation,
   whyCopyDoesNotFit,
-} from '../placement/index.ts'
+} from '../../../placement/index.ts'
 import {
   createTrialState,
   dataBytesOf,
@@ -28,11 +28,11 @@ import {
   type StateView,
   snapshotDataBytes,
   type Write,
-} from '../state/index.ts'
-import type { BackupRecord } from './backups/backup-job/records.ts'
-import type { Decision } from './common/command.ts'
+} from '../../../state/index.ts'
+import { backupDataBytes } from '../../backups/backup/data-bytes.ts'
+import type { Decision } from '../../common/command.ts'
+import { imageCacheVolumeIn } from '../image-copy/index.ts'
 import { requireSnapshotSpace } from './snapshot-space.ts'
-import { imageCacheVolumeIn } from './storage/image-copy/index.ts'
 
 /** Placements that are tried before a request is refused. */
 const MAX_ATTEMPTS = 8
@@ -191,22 +191,6 @@ function imageCopyBytes(state: StateView, image: Image, volume: Volume, replica:
   // The first replica is cloned from a snapshot of the cache.
   const copyCount = (cache ? 0 : 1) + (sharesBlocks(state, first) ? 0 : 2)
   return copyCount * dataBytes
-}
-
-/** The most that the restore of a disk writes. Its layers need not overlap, so they add up. */
-export function backupDataBytes({ status, uploads }: BackupRecord, disk: string): number {
-  const index = status.disks.findIndex(({ name }) => name === disk)
-  const { layerBytes, layers, sizeBytes } = status.disks[index]!
-
-  // The record of a backup that a scan has found has the length of its newest layer only.
-  const lengths = uploads[index]?.layers?.map(({ lengthBytes }) => lengthBytes) ?? [
-    layers === 1 ? layerBytes : sizeBytes,
-  ]
-
-  return Math.min(
-    sizeBytes,
-    lengths.reduce((sum, bytes) => sum + bytes, 0),
-  )
 }
 
 function sharesBlocks(state: StateView, { node, pool }: PoolLocation): boolean {

@@ -6,8 +6,8 @@ import { KeelsonError } from '@keelson/shared/errors'
 import { contentUidOf, isClearingForRollback, isDiskful, type Volume } from '@keelson/shared/model'
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { deriveDesiredState } from '../nodes/dispatch/index.ts'
-import { MAXIMUM_WRITES, type StateView } from '../state/index.ts'
+import { deriveDesiredState } from '../../nodes/dispatch/index.ts'
+import { MAXIMUM_WRITES, type StateView } from '../../state/index.ts'
 import {
   actionToCommands,
   arbitraryWalks,
@@ -21,7 +21,7 @@ import {
   type WalkAction,
   type World,
   walkRunOptions,
-} from '../testing/index.ts'
+} from '../../testing/index.ts'
 import {
   type Command,
   type Decision,
@@ -29,7 +29,7 @@ import {
   isUnwantedCopy,
   MAX_REPORT_ITEMS,
   runningOperationNames,
-} from './index.ts'
+} from '../index.ts'
 
 /** One step of a walk, seen from a property. */
 interface Step {

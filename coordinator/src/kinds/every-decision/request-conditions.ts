@@ -1,12 +1,12 @@
 /** Checks the preconditions of an API request, and stores its idempotency key with its writes. */
 import { KeelsonError } from '@keelson/shared/errors'
-import type { RecordKind, Stamp, StateView } from '../state/index.ts'
-import type { Decision } from './common/command.ts'
-import { requireFound } from './common/lookup.ts'
-import type { NamedKind } from './common/tenancy.ts'
-import { findResource } from './labels.ts'
+import type { RecordKind, Stamp, StateView } from '../../state/index.ts'
+import { findResource } from '../across-kinds/labels.ts'
+import type { Decision } from '../common/command.ts'
+import { requireFound } from '../common/lookup.ts'
+import type { NamedKind } from '../common/tenancy.ts'
 
-declare module '../state/records.ts' {
+declare module '../../state/records.ts' {
   interface RecordTypes {
     readonly idempotencyKey: AppliedRequest
   }

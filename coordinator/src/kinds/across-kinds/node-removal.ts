@@ -1,15 +1,15 @@
 /** Removal of a node, with the resources of all kinds that are assigned to it. */
 
 import { KeelsonError } from '@keelson/shared/errors'
-import { createDraft, MAXIMUM_WRITES, type StateView, type Write } from '../state/index.ts'
+import { createDraft, MAXIMUM_WRITES, type StateView, type Write } from '../../state/index.ts'
 import {
   desiredItems,
   removeDirectAssignments,
   removeOneTrackedAssignment,
-} from './assignments/index.ts'
-import { decideDeleteNode } from './cluster/node/node.ts'
-import { decideForgetNode } from './cluster/node/remove-lost.ts'
-import type { CommandOf, Decision } from './common/command.ts'
+} from '../assignments/index.ts'
+import { decideDeleteNode } from '../cluster/node/node.ts'
+import { decideForgetNode } from '../cluster/node/remove-lost.ts'
+import type { CommandOf, Decision } from '../common/command.ts'
 
 /** Items that a node has only because it is a member, and that nobody can delete. */
 const OF_EVERY_NODE: ReadonlySet<string> = new Set(['revokedPeers', 'wireguard'])

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { createPopulatedWorld } from '../testing/index.ts'
+import { createPopulatedWorld } from '../../testing/index.ts'
 
 it('a volume that was created before its name became reserved can still be resized', () => {
   const world = createPopulatedWorld()

@@ -9,14 +9,14 @@ import {
   type VirtualMachineSpec,
   type VolumeSpec,
 } from '@keelson/shared/model'
-import { createTestRandom, type TestRandom } from '../placement/choose/fixture.ts'
+import { createTestRandom, type TestRandom } from '../../placement/choose/fixture.ts'
 import {
   computeOf,
   createPlacementFixture,
   GIB,
   type PlacementFixture,
-} from '../placement/fixture.ts'
-import type { CommandOf } from './common/command.ts'
+} from '../../placement/fixture.ts'
+import type { CommandOf } from '../common/command.ts'
 
 /** A cluster with generators of random create requests. */
 export interface RandomCluster extends PlacementFixture {

@@ -3,12 +3,12 @@
  * stored does not come to mean another tenant's object.
  */
 import { EXPENDABLE_LABEL, isHidden, isImageCopy, localName } from '@keelson/shared/model'
-import { MAXIMUM_WRITES, type Stamp, type StateView, type Write } from '../state/index.ts'
-import type { Decision } from './common/command.ts'
-import type { NamedKind } from './common/tenancy.ts'
-import { OWNED_KINDS, ownerOf } from './ownership.ts'
+import { MAXIMUM_WRITES, type Stamp, type StateView, type Write } from '../../state/index.ts'
+import { OWNED_KINDS, ownerOf } from '../across-kinds/ownership.ts'
+import type { Decision } from '../common/command.ts'
+import type { NamedKind } from '../common/tenancy.ts'
 
-declare module '../state/records.ts' {
+declare module '../../state/records.ts' {
   interface RecordTypes {
     /** By "kind/local name@tenant". */
     readonly formerName: FormerName

@@ -2,19 +2,19 @@
 
 import { KeelsonError, suggestion } from '@keelson/shared/errors'
 import { checkLabels, EXPENDABLE_LABEL, type ObjectMeta } from '@keelson/shared/model'
-import { createDraft, type ReadonlyTable, type StateView } from '../state/index.ts'
-import { SCHEDULE_LABEL } from './backups/backup-job/records.ts'
-import { decideUpdateNode } from './cluster/node/node.ts'
-import type { CommandOf, Decision, Labels } from './common/command.ts'
-import { checkVersion, requireFound } from './common/lookup.ts'
-import { refusePrecondition } from './common/refuse.ts'
-import { isScratchVolume } from './common/scratch-volume.ts'
-import type { AnyResource } from './kind.ts'
-import { KINDS } from './registry.ts'
-import { decideUpdateVirtualMachine } from './vms/vm/update.ts'
-import { findVmSnapshot, volumeSnapshotsOf } from './vms/vm-snapshot/status.ts'
+import { createDraft, type ReadonlyTable, type StateView } from '../../state/index.ts'
+import { SCHEDULE_LABEL } from '../backups/backup-job/records.ts'
+import { decideUpdateNode } from '../cluster/node/node.ts'
+import type { CommandOf, Decision, Labels } from '../common/command.ts'
+import { checkVersion, requireFound } from '../common/lookup.ts'
+import { refusePrecondition } from '../common/refuse.ts'
+import { isScratchVolume } from '../common/scratch-volume.ts'
+import type { AnyResource } from '../kind.ts'
+import { KINDS } from '../registry.ts'
+import { decideUpdateVirtualMachine } from '../vms/vm/update.ts'
+import { findVmSnapshot, volumeSnapshotsOf } from '../vms/vm-snapshot/status.ts'
 
-declare module './common/command.ts' {
+declare module '../common/command.ts' {
   interface Commands {
     readonly UpdateLabels: {
       /** As users call it: "volume". */

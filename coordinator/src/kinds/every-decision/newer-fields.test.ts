@@ -5,13 +5,13 @@
 import { KeelsonError } from '@keelson/shared/errors'
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
-import type { StateView, Write } from '../state/index.ts'
+import type { StateView, Write } from '../../state/index.ts'
 import {
   actionToCommands,
   arbitraryWalks,
   createPopulatedWorld,
   walkRunOptions,
-} from '../testing/index.ts'
+} from '../../testing/index.ts'
 
 const KINDS = ['node', 'pool', 'class', 'volume', 'snapshot', 'virtualMachine'] as const
 

@@ -4,9 +4,9 @@
  */
 import { KeelsonError } from '@keelson/shared/errors'
 import { type ObjectMeta, ROOT_TENANT, tenantAncestry } from '@keelson/shared/model'
-import type { RecordTypes, StateView } from '../state/index.ts'
-import { decideCreateTenant, IMPLICIT_TENANT_MESSAGE } from './cluster/tenant/tenant.ts'
-import type { CommandOf, Decision } from './common/command.ts'
+import type { RecordTypes, StateView } from '../../state/index.ts'
+import { decideCreateTenant, IMPLICIT_TENANT_MESSAGE } from '../cluster/tenant/tenant.ts'
+import type { CommandOf, Decision } from '../common/command.ts'
 import { OWNED_KINDS } from './ownership.ts'
 
 /** When each owner's oldest resource was created, counting those of its descendants. */

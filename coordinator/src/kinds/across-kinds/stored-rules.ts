@@ -4,19 +4,19 @@
  */
 
 import { errorChain } from '@keelson/shared/errors'
-import type { RecordKind, RecordTypes, StateView } from '../state/index.ts'
-import { RECORD_KINDS } from '../state/index.ts'
-import { checkIsolation, checkTenantInterfaces } from './cluster/tenant/isolation.ts'
-import { admitBridgeSpec } from './networks/bridge/admit.ts'
-import { admitNetworkSpec } from './networks/network/admit.ts'
+import type { RecordKind, RecordTypes, StateView } from '../../state/index.ts'
+import { RECORD_KINDS } from '../../state/index.ts'
+import { checkIsolation, checkTenantInterfaces } from '../cluster/tenant/isolation.ts'
+import { admitBridgeSpec } from '../networks/bridge/admit.ts'
+import { admitNetworkSpec } from '../networks/network/admit.ts'
 import {
   checkFloatingIps,
   checkRouterNetworks,
   storedRecords,
-} from './networks/network/dependents.ts'
-import { checkMtu, checkSegment } from './networks/network/physical.ts'
+} from '../networks/network/dependents.ts'
+import { checkMtu, checkSegment } from '../networks/network/physical.ts'
+import { admitVmSpec } from '../vms/vm/admit.ts'
 import { OWNED_KINDS } from './ownership.ts'
-import { admitVmSpec } from './vms/vm/admit.ts'
 
 /** Throws the error that a request for this record would get today. */
 type StoredRule<K extends RecordKind> = (state: StateView, record: RecordTypes[K]) => unknown

@@ -15,13 +15,13 @@ import {
   policyId,
   type StateView,
   type Write,
-} from '../state/index.ts'
-import { decideDeleteTenant, findTenant } from './cluster/tenant/tenant.ts'
-import { formatIsoDay, usageId } from './cluster/tenant/usage.ts'
-import type { CommandOf, Decision } from './common/command.ts'
-import { includeDecision } from './common/compose.ts'
-import { refuseOccupied } from './common/refuse.ts'
-import { isUnconstrained } from './common/rules.ts'
+} from '../../../state/index.ts'
+import type { CommandOf, Decision } from '../../common/command.ts'
+import { includeDecision } from '../../common/compose.ts'
+import { refuseOccupied } from '../../common/refuse.ts'
+import { isUnconstrained } from '../../common/rules.ts'
+import { decideDeleteTenant, findTenant } from '../tenant/tenant.ts'
+import { formatIsoDay, usageId } from '../tenant/usage.ts'
 
 /** Leaves space in the transaction for the tenant's own records and events. */
 const MAX_REFERENCES = MAXIMUM_WRITES - 10

@@ -6,9 +6,9 @@
 import { KeelsonError } from '@keelson/shared/errors'
 import type { Guarantee, Move } from '@keelson/shared/model'
 import { describe, expect, it } from 'vitest'
-import { brokenFailoverNodes, brokenPlacement } from '../placement/checker-fixture.ts'
-import { planMoves } from '../placement/index.ts'
-import { type Command, decide, planVirtualMachines } from './index.ts'
+import { brokenFailoverNodes, brokenPlacement } from '../../placement/checker-fixture.ts'
+import { planMoves } from '../../placement/index.ts'
+import { type Command, decide, planVirtualMachines } from '../index.ts'
 import { type RandomCluster, randomCluster } from './random-fixture.ts'
 
 const CLUSTERS = 1_200

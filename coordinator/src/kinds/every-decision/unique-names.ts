@@ -1,10 +1,10 @@
 /** Keeps a new object from changing what an existing name or device path refers to. */
 import { KeelsonError } from '@keelson/shared/errors'
 import { flatName, localName, qualifiedName } from '@keelson/shared/model'
-import type { RecordTypes, StateView, Write } from '../state/index.ts'
-import { idOfFlatName } from './common/ids.ts'
-import type { NamedKind } from './common/tenancy.ts'
-import { isVisibleTo, OWNED_KINDS } from './ownership.ts'
+import type { RecordTypes, StateView, Write } from '../../state/index.ts'
+import { isVisibleTo, OWNED_KINDS } from '../across-kinds/ownership.ts'
+import { idOfFlatName } from '../common/ids.ts'
+import type { NamedKind } from '../common/tenancy.ts'
 
 /** Raises ALREADY_EXISTS for the first new object whose name conflicts. */
 export function enforceUniqueNames(state: StateView, writes: readonly Write[]): void {

@@ -1,11 +1,11 @@
 /** Turns deletion protection on and off. */
-import { createDraft, type StateView } from '../state/index.ts'
-import type { CommandOf, Decision } from './common/command.ts'
-import { findVm, findVolume, refuseStillDeleting } from './common/lookup.ts'
-import { refusePrecondition } from './common/refuse.ts'
-import { isImageCopy } from './storage/image-copy/index.ts'
+import { createDraft, type StateView } from '../../state/index.ts'
+import type { CommandOf, Decision } from '../common/command.ts'
+import { findVm, findVolume, refuseStillDeleting } from '../common/lookup.ts'
+import { refusePrecondition } from '../common/refuse.ts'
+import { isImageCopy } from '../storage/image-copy/index.ts'
 
-declare module './common/command.ts' {
+declare module '../common/command.ts' {
   interface Commands {
     readonly SetDeletionProtection: {
       readonly kind: 'volume' | 'virtualMachine'

@@ -8,12 +8,12 @@ import {
   type StateView,
   type TenantAllowance,
   type Write,
-} from '../state/index.ts'
-import type { CommandOf, Decision } from './common/command.ts'
-import { RETRY_PERIOD_MS, refuseTooManyIds } from './common/request-id.ts'
+} from '../../state/index.ts'
+import type { CommandOf, Decision } from '../common/command.ts'
+import { RETRY_PERIOD_MS, refuseTooManyIds } from '../common/request-id.ts'
 import type { FormerName } from './former-names.ts'
 
-declare module './common/command.ts' {
+declare module '../common/command.ts' {
   interface Commands {
     readonly ExpireRecords: object
   }

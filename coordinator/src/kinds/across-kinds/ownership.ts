@@ -3,11 +3,11 @@
  * `tenancy` declaration.
  */
 import { isWithin, tenantOfNamespace } from '@keelson/shared/model'
-import type { RecordKind, RecordTypes, StateView, Write } from '../state/index.ts'
-import type { Decision } from './common/command.ts'
-import type { NamedKind, ReadRecord, Tenancy } from './common/tenancy.ts'
-import type { AnyResource } from './kind.ts'
-import { KINDS } from './registry.ts'
+import type { RecordKind, RecordTypes, StateView, Write } from '../../state/index.ts'
+import type { Decision } from '../common/command.ts'
+import type { NamedKind, ReadRecord, Tenancy } from '../common/tenancy.ts'
+import type { AnyResource } from '../kind.ts'
+import { KINDS } from '../registry.ts'
 
 /** A kind that tenants own. */
 export interface OwnedKind extends Tenancy {

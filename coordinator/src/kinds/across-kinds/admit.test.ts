@@ -8,7 +8,7 @@ import { RACK_LABEL } from '@keelson/shared/model'
 import { seededRng } from '@keelson/shared/runtime'
 import { createFakeClock } from '@keelson/shared/testing'
 import { describe, expect, it } from 'vitest'
-import { createAdmission } from '../store/commit/index.ts'
+import { createAdmission } from '../../store/commit/index.ts'
 import {
   createJoinTokenCommand,
   createPoolCommand,
@@ -18,8 +18,8 @@ import {
   enrollNodeCommand,
   resizeVolumeCommand,
   restoreSnapshotCommand,
-} from './index.ts'
-import { createClassCommand } from './storage/class/fixture.ts'
+} from '../index.ts'
+import { createClassCommand } from '../storage/class/fixture.ts'
 
 const clock = createFakeClock({ now: 1_000 })
 const admission = createAdmission({ clock, rng: seededRng(1) })

@@ -8,19 +8,19 @@ import type {
   VirtualMachineSpec,
   VolumeSpec,
 } from '@keelson/shared/model'
-import type { StateView } from '../state/index.ts'
-import { canonicalTaints } from './cluster/node/node.ts'
-import { admitTenantSpec } from './cluster/tenant/admit.ts'
-import type { AnyResource } from './kind.ts'
-import { admitNetworkSpec } from './networks/network/index.ts'
-import { withStoredPrefix } from './networks/network/routed-prefix.ts'
-import { planDisks } from './storage/disk/plan.ts'
-import { admitImageSpec } from './storage/image/resource.ts'
-import { withVisibility } from './storage/image/visibility.ts'
-import { admitPoolSpec } from './storage/pool/admit.ts'
-import { admitVolumeSpec } from './storage/replica/admit.ts'
-import { admitVmSpec } from './vms/vm/admit.ts'
-import { completeVmSpec } from './vms/vm/spec-defaults.ts'
+import type { StateView } from '../../state/index.ts'
+import { canonicalTaints } from '../cluster/node/node.ts'
+import { admitTenantSpec } from '../cluster/tenant/admit.ts'
+import type { AnyResource } from '../kind.ts'
+import { admitNetworkSpec } from '../networks/network/index.ts'
+import { withStoredPrefix } from '../networks/network/routed-prefix.ts'
+import { planDisks } from '../storage/disk/plan.ts'
+import { admitImageSpec } from '../storage/image/resource.ts'
+import { withVisibility } from '../storage/image/visibility.ts'
+import { admitPoolSpec } from '../storage/pool/admit.ts'
+import { admitVolumeSpec } from '../storage/replica/admit.ts'
+import { admitVmSpec } from '../vms/vm/admit.ts'
+import { completeVmSpec } from '../vms/vm/spec-defaults.ts'
 
 type Canonicalise = (spec: never, name: string, state: StateView) => object
 

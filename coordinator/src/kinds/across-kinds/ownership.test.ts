@@ -4,7 +4,7 @@ import {
   createPopulatedWorld,
   tenantCommands,
   type World,
-} from '../testing/index.ts'
+} from '../../testing/index.ts'
 
 const SPEC = {
   sizeBytes: 2 ** 30,

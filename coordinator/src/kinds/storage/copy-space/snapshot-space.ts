@@ -1,16 +1,16 @@
 /** Refuses a request whose snapshots could take the space of a thin pool's volumes. */
 import { isDiskful, isExpendable } from '@keelson/shared/model'
-import { provisionableBytes } from '../placement/index.ts'
+import { provisionableBytes } from '../../../placement/index.ts'
 import {
   poolId,
   type StateView,
   snapshotDataBytes,
   snapshotPromise,
   type Write,
-} from '../state/index.ts'
-import { isBackupSnapshot } from './backups/backup/base.ts'
-import { isShortOfSpace, unpromisedBytes } from './backups/backup/eviction.ts'
-import { snapshotDoesNotFit } from './storage/snapshot/space.ts'
+} from '../../../state/index.ts'
+import { isBackupSnapshot } from '../../backups/backup/base.ts'
+import { isShortOfSpace, unpromisedBytes } from '../../backups/backup/eviction.ts'
+import { snapshotDoesNotFit } from '../snapshot/space.ts'
 
 /**
  * Raises RESOURCE_EXHAUSTED unless each thin pool can reserve the data of the snapshots that are

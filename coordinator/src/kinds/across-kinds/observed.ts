@@ -7,17 +7,17 @@
  * small write in the same transaction, and one more batched update.
  */
 import type { ObservedState } from '@keelson/shared/model'
-import { createDraft, type StateView } from '../state/index.ts'
-import { recordItems } from './assignments/index.ts'
-import { revokeOffConfirmations } from './cluster/node/confirm-off.ts'
-import type { CommandOf, Decision } from './common/command.ts'
-import { recordDiskTask } from './storage/disk/task.ts'
-import { recordPool } from './storage/pool/report.ts'
-import { recordIoSuspension } from './storage/snapshot/consistency-group.ts'
-import { recordSnapshot } from './storage/snapshot/report.ts'
-import { recordReplica } from './storage/volume/report.ts'
+import { createDraft, type StateView } from '../../state/index.ts'
+import { recordItems } from '../assignments/index.ts'
+import { revokeOffConfirmations } from '../cluster/node/confirm-off.ts'
+import type { CommandOf, Decision } from '../common/command.ts'
+import { recordDiskTask } from '../storage/disk/task.ts'
+import { recordPool } from '../storage/pool/report.ts'
+import { recordIoSuspension } from '../storage/snapshot/consistency-group.ts'
+import { recordSnapshot } from '../storage/snapshot/report.ts'
+import { recordReplica } from '../storage/volume/report.ts'
 
-declare module './common/command.ts' {
+declare module '../common/command.ts' {
   interface Commands {
     readonly RecordObserved: { readonly node: string; readonly observed: ObservedState }
   }

@@ -14,15 +14,15 @@ import {
   subjectName,
   type Volume,
 } from '@keelson/shared/model'
-import { recordOfOperation } from '../operations/index.ts'
-import type { Draft, StateView, Write } from '../state/index.ts'
-import { hasReplicaAt } from './backups/backup/base.ts'
-import { keepsScheduledCopy } from './backups/backup/sweep.ts'
-import type { Decision } from './common/command.ts'
-import { withStatus } from './storage/replica/volume-record.ts'
-import { whyOldVolumeIsKept } from './vms/boot-disk/volumes.ts'
-import { volumesDeletedWithVm } from './vms/vm/delete.ts'
-import { localVolumesOf } from './vms/vm/local-disks.ts'
+import { recordOfOperation } from '../../operations/index.ts'
+import type { Draft, StateView, Write } from '../../state/index.ts'
+import { hasReplicaAt } from '../backups/backup/base.ts'
+import { keepsScheduledCopy } from '../backups/backup/sweep.ts'
+import type { Decision } from '../common/command.ts'
+import { withStatus } from '../storage/replica/volume-record.ts'
+import { whyOldVolumeIsKept } from '../vms/boot-disk/volumes.ts'
+import { volumesDeletedWithVm } from '../vms/vm/delete.ts'
+import { localVolumesOf } from '../vms/vm/local-disks.ts'
 
 /** A volume that is deleted, or that leaves some of its pools. */
 interface Removal {
