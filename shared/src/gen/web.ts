@@ -3939,6 +3939,8 @@ const VolumeStatusShape: Shape = {
   resyncPriority: { maybe: 0 },
   filesystem: { maybe: '' },
   resyncWaitingNodes: { maybe: [''] },
+  soleCopies: { maybe: [() => SoleCopyShape] },
+  retiredNodes: { maybe: [''] },
 }
 
 const ReplicaShape: Shape = {
@@ -4001,6 +4003,13 @@ const VolumeVerificationShape: Shape = {
   finishedAt: { maybe: TIME },
   outOfSyncBytes: 0,
   comparedNodes: [''],
+}
+
+const SoleCopyShape: Shape = {
+  node: '',
+  grantedAt: TIME,
+  stage: { after: 'SOLE_COPY_STAGE_' },
+  remote: { maybe: false },
 }
 
 const PlacementReportShape: Shape = {

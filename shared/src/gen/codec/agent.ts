@@ -189,6 +189,7 @@ export const desiredReplicationCodec = to.record<pb.DesiredReplication, model.De
   epoch: to.optional(to.int64),
   unconfirmed: to.optional(to.bool),
   clearOutdated: to.optional(to.bool),
+  copies: to.optional(to.number),
 })
 
 export const desiredReplicaCodec = to.record<pb.DesiredReplica, model.DesiredReplica>({
@@ -336,6 +337,8 @@ export const observedReplicaCodec = to.record<pb.ObservedReplica, model.Observed
   receivedTransfer: to.optional(to.text),
   epoch: to.optional(to.int64),
   knownPeers: to.optional(knownPeersCodec),
+  configured: to.optional(to.bool),
+  copies: to.optional(to.number),
 })
 
 export const observedSnapshotCodec = to.record<pb.ObservedSnapshot, model.ObservedSnapshot>({

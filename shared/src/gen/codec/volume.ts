@@ -12,6 +12,8 @@ export const replicaRoleCodec = to.oneOf<pb.ReplicaRole, model.ReplicaRole>({ 1:
 
 export const replicaPhaseCodec = to.oneOf<pb.ReplicaPhase, model.ReplicaPhase>({ 1: 'Pending', 2: 'Ready', 3: 'Failed', 4: 'Unknown', 5: 'Deleting' })
 
+export const soleCopyStageCodec = to.oneOf<pb.SoleCopyStage, model.SoleCopyStage>({ 1: 'Alone', 2: 'Ending', 3: 'Guarded' })
+
 export const volumeSpecCodec = to.record<pb.VolumeSpec, model.VolumeSpec>({
   sizeBytes: to.int64,
   storageClass: to.text,
@@ -72,6 +74,13 @@ export const volumeVerificationCodec = to.record<pb.VolumeVerification, model.Vo
   comparedNodes: to.texts,
 })
 
+export const soleCopyCodec = to.record<pb.SoleCopy, model.SoleCopy>({
+  node: to.text,
+  grantedAt: to.time,
+  stage: soleCopyStageCodec,
+  remote: to.optional(to.bool),
+})
+
 export const volumeStatusCodec = to.record<pb.VolumeStatus, model.VolumeStatus>({
   phase: volumePhaseCodec,
   conditions: to.list(conditionCodec),
@@ -88,6 +97,8 @@ export const volumeStatusCodec = to.record<pb.VolumeStatus, model.VolumeStatus>(
   resyncPriority: to.unless(0, to.number),
   filesystem: to.unless('', to.text),
   resyncWaitingNodes: to.unlessEmpty(to.texts),
+  soleCopies: to.unlessEmpty(to.list(soleCopyCodec)),
+  retiredNodes: to.unlessEmpty(to.texts),
 })
 
 export const volumeCodec = to.record<pb.Volume, model.Volume>({

@@ -315,7 +315,7 @@ export interface DesiredReplication {
   readonly secret: string
   /** When a write counts as done. */
   readonly protocol: ReplicationProtocol
-  /** Whether a majority of hosts is needed to write. */
+  /** Whether `copies` is set and the node runs DRBD 9. Agents of 0.5.0 then require a majority. */
   readonly quorum: boolean
   /** What happens to writes without quorum. */
   readonly onNoQuorum: NoQuorumPolicy
@@ -329,7 +329,7 @@ export interface DesiredReplication {
   readonly twoPrimariesUntil?: number
   /** Whether copying waits for its turn. */
   readonly syncPaused: boolean
-  /** Its data is kept, and it takes no part: another replica is taking its place. */
+  /** Its data is kept, and it takes no part: the replica is retired. */
   readonly parked: boolean
   /** Another value than before begins to compare all replicas; empty for never. */
   readonly verifyToken: string
@@ -348,6 +348,11 @@ export interface DesiredReplication {
    * diskless primary steps down to allow that.
    */
   readonly clearOutdated?: boolean
+  /**
+   * The UpToDate disks, its own included, without which this node completes no write. Absent if it
+   * may write to a single disk.
+   */
+  readonly copies?: number
 }
 
 /** One replica on the host. */
@@ -637,6 +642,13 @@ export interface ObservedReplica {
   readonly epoch?: number
   /** What the node was last told about its peers. Absent without replication, and before 0.5.0. */
   readonly knownPeers?: KnownPeers
+  /**
+   * The kernel had the peers and `copies` of this epoch before the state was read, or the resource
+   * is down.
+   */
+  readonly configured?: boolean
+  /** The `copies` that the kernel was last given; 0 for none. Agents of 0.5.0 leave it out. */
+  readonly copies?: number
 }
 
 /** How a snapshot fares. */

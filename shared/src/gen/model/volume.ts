@@ -12,6 +12,9 @@ export type ReplicaRole = 'Diskful' | 'Diskless' | 'TieBreaker'
 /** Lifecycle phase of a replica on its node. */
 export type ReplicaPhase = 'Pending' | 'Ready' | 'Failed' | 'Unknown' | 'Deleting'
 
+/** How far a sole copy is from being replicated again. */
+export type SoleCopyStage = 'Alone' | 'Ending' | 'Guarded'
+
 /** Desired state of a volume. */
 export interface VolumeSpec {
   /** Usable size in bytes, a multiple of 4096. */
@@ -129,6 +132,18 @@ export interface VolumeVerification {
   readonly comparedNodes: readonly string[]
 }
 
+/** A grant to write without a second disk, which is recorded before the node may use it. */
+export interface SoleCopy {
+  /** The writer. */
+  readonly node: string
+  /** When the grant was recorded. */
+  readonly grantedAt: number
+  /** Whether the node still writes without quorum. */
+  readonly stage: SoleCopyStage
+  /** The node has no data of its own, so its writes are on whichever replicas it reached. */
+  readonly remote?: boolean
+}
+
 /** Placement and observed state of a volume. */
 export interface VolumeStatus {
   /** Lifecycle phase of the volume. */
@@ -161,6 +176,13 @@ export interface VolumeStatus {
   readonly filesystem?: string
   /** Nodes with a queued resync. */
   readonly resyncWaitingNodes?: readonly string[]
+  /**
+   * Nodes that may have written to fewer than two disks. Other replicas count as current only once
+   * DRBD has compared them with these.
+   */
+  readonly soleCopies?: readonly SoleCopy[]
+  /** Nodes whose replica has left, and keeps its data until the others are proven current. */
+  readonly retiredNodes?: readonly string[]
 }
 
 /** A block device with one or more replicas. */

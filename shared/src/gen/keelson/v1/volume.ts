@@ -252,6 +252,66 @@ export function replicaPhaseToJSON(object: ReplicaPhase): string {
   }
 }
 
+/** How far a sole copy is from being replicated again. */
+export const SoleCopyStage = {
+  /** SOLE_COPY_STAGE_UNSPECIFIED - Not set. */
+  SOLE_COPY_STAGE_UNSPECIFIED: 0,
+  /** SOLE_COPY_STAGE_ALONE - The node writes without quorum. */
+  SOLE_COPY_STAGE_ALONE: 1,
+  /** SOLE_COPY_STAGE_ENDING - The node has been told to require quorum again. */
+  SOLE_COPY_STAGE_ENDING: 2,
+  /** SOLE_COPY_STAGE_GUARDED - The node requires quorum, but not all of its writes are known to be on two disks. */
+  SOLE_COPY_STAGE_GUARDED: 3,
+  UNRECOGNIZED: -1,
+} as const;
+
+export type SoleCopyStage = typeof SoleCopyStage[keyof typeof SoleCopyStage];
+
+export namespace SoleCopyStage {
+  export type SOLE_COPY_STAGE_UNSPECIFIED = typeof SoleCopyStage.SOLE_COPY_STAGE_UNSPECIFIED;
+  export type SOLE_COPY_STAGE_ALONE = typeof SoleCopyStage.SOLE_COPY_STAGE_ALONE;
+  export type SOLE_COPY_STAGE_ENDING = typeof SoleCopyStage.SOLE_COPY_STAGE_ENDING;
+  export type SOLE_COPY_STAGE_GUARDED = typeof SoleCopyStage.SOLE_COPY_STAGE_GUARDED;
+  export type UNRECOGNIZED = typeof SoleCopyStage.UNRECOGNIZED;
+}
+
+export function soleCopyStageFromJSON(object: any): SoleCopyStage {
+  switch (object) {
+    case 0:
+    case "SOLE_COPY_STAGE_UNSPECIFIED":
+      return SoleCopyStage.SOLE_COPY_STAGE_UNSPECIFIED;
+    case 1:
+    case "SOLE_COPY_STAGE_ALONE":
+      return SoleCopyStage.SOLE_COPY_STAGE_ALONE;
+    case 2:
+    case "SOLE_COPY_STAGE_ENDING":
+      return SoleCopyStage.SOLE_COPY_STAGE_ENDING;
+    case 3:
+    case "SOLE_COPY_STAGE_GUARDED":
+      return SoleCopyStage.SOLE_COPY_STAGE_GUARDED;
+    case -1:
+    case "UNRECOGNIZED":
+    default:
+      return SoleCopyStage.UNRECOGNIZED;
+  }
+}
+
+export function soleCopyStageToJSON(object: SoleCopyStage): string {
+  switch (object) {
+    case SoleCopyStage.SOLE_COPY_STAGE_UNSPECIFIED:
+      return "SOLE_COPY_STAGE_UNSPECIFIED";
+    case SoleCopyStage.SOLE_COPY_STAGE_ALONE:
+      return "SOLE_COPY_STAGE_ALONE";
+    case SoleCopyStage.SOLE_COPY_STAGE_ENDING:
+      return "SOLE_COPY_STAGE_ENDING";
+    case SoleCopyStage.SOLE_COPY_STAGE_GUARDED:
+      return "SOLE_COPY_STAGE_GUARDED";
+    case SoleCopyStage.UNRECOGNIZED:
+    default:
+      return "UNRECOGNIZED";
+  }
+}
+
 /** A block device with one or more replicas. */
 export interface Volume {
   /** Resource metadata. */
@@ -344,6 +404,27 @@ export interface VolumeStatus {
   filesystem: string;
   /** Nodes with a queued resync. */
   resyncWaitingNodes: string[];
+  /**
+   * Nodes that may have written to fewer than two disks. Other replicas count as current only once
+   * DRBD has compared them with these.
+   */
+  soleCopies: SoleCopy[];
+  /** Nodes whose replica has left, and keeps its data until the others are proven current. */
+  retiredNodes: string[];
+}
+
+/** A grant to write without a second disk, which is recorded before the node may use it. */
+export interface SoleCopy {
+  /** The writer. */
+  node: string;
+  /** When the grant was recorded. */
+  grantedAt:
+    | Date
+    | undefined;
+  /** Whether the node still writes without quorum. */
+  stage: SoleCopyStage;
+  /** The node has no data of its own, so its writes are on whichever replicas it reached. */
+  remote?: boolean | undefined;
 }
 
 /** Attachment of a volume to a node. */
@@ -1335,6 +1416,8 @@ function createBaseVolumeStatus(): VolumeStatus {
     resyncPriority: 0,
     filesystem: "",
     resyncWaitingNodes: [],
+    soleCopies: [],
+    retiredNodes: [],
   };
 }
 
@@ -1387,6 +1470,12 @@ export const VolumeStatus: MessageFns<VolumeStatus> = {
     }
     for (const v of message.resyncWaitingNodes) {
       writer.uint32(122).string(v!);
+    }
+    for (const v of message.soleCopies) {
+      SoleCopy.encode(v!, writer.uint32(130).fork()).join();
+    }
+    for (const v of message.retiredNodes) {
+      writer.uint32(138).string(v!);
     }
     return writer;
   },
@@ -1524,6 +1613,22 @@ export const VolumeStatus: MessageFns<VolumeStatus> = {
             message.resyncWaitingNodes.push(reader.string());
             continue;
           }
+          case 16: {
+            if (tag !== 130) {
+              break;
+            }
+
+            message.soleCopies.push(SoleCopy.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 17: {
+            if (tag !== 138) {
+              break;
+            }
+
+            message.retiredNodes.push(reader.string());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1581,6 +1686,16 @@ export const VolumeStatus: MessageFns<VolumeStatus> = {
         : globalThis.Array.isArray(object?.resync_waiting_nodes)
         ? object.resync_waiting_nodes.map((e: any) => globalThis.String(e))
         : [],
+      soleCopies: globalThis.Array.isArray(object?.soleCopies)
+        ? object.soleCopies.map((e: any) => SoleCopy.fromJSON(e))
+        : globalThis.Array.isArray(object?.sole_copies)
+        ? object.sole_copies.map((e: any) => SoleCopy.fromJSON(e))
+        : [],
+      retiredNodes: globalThis.Array.isArray(object?.retiredNodes)
+        ? object.retiredNodes.map((e: any) => globalThis.String(e))
+        : globalThis.Array.isArray(object?.retired_nodes)
+        ? object.retired_nodes.map((e: any) => globalThis.String(e))
+        : [],
     };
   },
 
@@ -1631,6 +1746,12 @@ export const VolumeStatus: MessageFns<VolumeStatus> = {
     if (message.resyncWaitingNodes?.length) {
       obj.resyncWaitingNodes = message.resyncWaitingNodes;
     }
+    if (message.soleCopies?.length) {
+      obj.soleCopies = message.soleCopies.map((e) => SoleCopy.toJSON(e));
+    }
+    if (message.retiredNodes?.length) {
+      obj.retiredNodes = message.retiredNodes;
+    }
     return obj;
   },
 
@@ -1662,6 +1783,129 @@ export const VolumeStatus: MessageFns<VolumeStatus> = {
     message.resyncPriority = object.resyncPriority ?? 0;
     message.filesystem = object.filesystem ?? "";
     message.resyncWaitingNodes = object.resyncWaitingNodes?.map((e) => e) || [];
+    message.soleCopies = object.soleCopies?.map((e) => SoleCopy.fromPartial(e)) || [];
+    message.retiredNodes = object.retiredNodes?.map((e) => e) || [];
+    return message;
+  },
+};
+
+function createBaseSoleCopy(): SoleCopy {
+  return { node: "", grantedAt: undefined, stage: 0, remote: undefined };
+}
+
+export const SoleCopy: MessageFns<SoleCopy> = {
+  encode(message: SoleCopy, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.node !== "") {
+      writer.uint32(10).string(message.node);
+    }
+    if (message.grantedAt !== undefined) {
+      Timestamp.encode(toTimestamp(message.grantedAt), writer.uint32(18).fork()).join();
+    }
+    if (message.stage !== 0) {
+      writer.uint32(24).int32(message.stage);
+    }
+    if (message.remote !== undefined) {
+      writer.uint32(32).bool(message.remote);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SoleCopy {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSoleCopy();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.node = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.grantedAt = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.stage = reader.int32() as any;
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.remote = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): SoleCopy {
+    return {
+      node: isSet(object.node) ? globalThis.String(object.node) : "",
+      grantedAt: isSet(object.grantedAt)
+        ? fromJsonTimestamp(object.grantedAt)
+        : isSet(object.granted_at)
+        ? fromJsonTimestamp(object.granted_at)
+        : undefined,
+      stage: isSet(object.stage) ? soleCopyStageFromJSON(object.stage) : 0,
+      remote: isSet(object.remote) ? globalThis.Boolean(object.remote) : undefined,
+    };
+  },
+
+  toJSON(message: SoleCopy): unknown {
+    const obj: any = {};
+    if (message.node !== "") {
+      obj.node = message.node;
+    }
+    if (message.grantedAt !== undefined) {
+      obj.grantedAt = message.grantedAt.toISOString();
+    }
+    if (message.stage !== 0) {
+      obj.stage = soleCopyStageToJSON(message.stage);
+    }
+    if (message.remote !== undefined) {
+      obj.remote = message.remote;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<SoleCopy>, I>>(base?: I): SoleCopy {
+    return SoleCopy.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<SoleCopy>, I>>(object: I): SoleCopy {
+    const message = createBaseSoleCopy();
+    message.node = object.node ?? "";
+    message.grantedAt = object.grantedAt ?? undefined;
+    message.stage = object.stage ?? 0;
+    message.remote = object.remote ?? undefined;
     return message;
   },
 };
