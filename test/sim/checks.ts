@@ -1,6 +1,5 @@
 /** What must be true of a world that was mended and left alone for a while. */
 
-import type { FakeContent } from '@keelson/agent/storage/pools'
 import { failureTolerance } from '@keelson/coordinator/kinds'
 import { checkInvariants, type StateView } from '@keelson/coordinator/state'
 import {
@@ -12,6 +11,7 @@ import {
   type VirtualMachine,
   type Volume,
 } from '@keelson/shared/model'
+import { isSameContent } from './copies.ts'
 import type { Loss } from './faults.ts'
 import type { Expectation, Expectations } from './request.ts'
 import type { World } from './world.ts'
@@ -157,10 +157,8 @@ export function checkMoments(world: World): string[] {
     )
 
     const [first = new Map(), ...others] = contents
-    const isSame = (other: FakeContent) =>
-      other.size === first.size && [...other].every(([at, data]) => first.get(at) === data)
-
-    return others.every(isSame) ? [] : [`snapshot ${meta.name} is not of one moment`]
+    const isOneMoment = others.every((other) => isSameContent(first, other))
+    return isOneMoment ? [] : [`snapshot ${meta.name} is not of one moment`]
   })
 }
 

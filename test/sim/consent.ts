@@ -1,85 +1,124 @@
-/** Decides which writes an administrator has given up. Consent covers only what it names. */
+/**
+ * Decides which writes an administrator has given up. Only `--force`, `--accept-data-loss` and
+ * `volume resolve` do that, and only for the writes that they name. Fencing is no consent, nor is
+ * anything that the coordinator announces.
+ */
 import type { Command, Decision } from '@keelson/coordinator/kinds'
 import type { StateView } from '@keelson/coordinator/state'
-import { contentUidOf, type Volume } from '@keelson/shared/model'
-import { readMetadata } from '../../agent/src/storage/drbd/fake/metadata.ts'
+import { contentUidOf, isLinked, type Operation, type Volume } from '@keelson/shared/model'
+import { committedVolume, readCommitted } from './committed.ts'
+import { type Copy, copiesOf, isConsistent } from './copies.ts'
 import type { SimulatedHost } from './host.ts'
 import type { WriteHistory } from './journal.ts'
-import { type Copy, copiesOf } from './safety.ts'
 import type { World } from './world.ts'
 
 /** Takes note of a command that the coordinator is about to accept. */
 export type RecordConsent = (state: StateView, command: Command, decision: Decision) => void
 
-/** Follows the administrator's commands, and the losses that the coordinator announces. */
+/** Follows the administrator's commands. */
 export function trackConsent(world: World): RecordConsent {
-  const { journal } = world
   /** Destroyed nodes stay in this list. */
   const { hosts } = world
+  const allowDeletion = trackDeletions(world)
 
-  /** The nodes that were confirmed off, and the volumes on which a command was forced. */
-  const overridden = new Set<string>()
-  /** By subject, such as "volume/data". */
-  const latestVolumes = new Map<string, Volume>()
-
-  /** Gives up the writes so far that `loser` has, and `winner` or else all other nodes lack. */
-  function giveUp(volume: Volume, loser: string, winner?: string): void {
+  /** Gives up the writes so far that are on a disk of `losers`, and on none of the others. */
+  function giveUp(volume: Volume, losers: readonly string[]): void {
     const uid = contentUidOf(volume)
-    const history = journal.find(uid)
+    const history = world.journal.find(uid)
     if (!history) return
 
-    const copies = copiesOf(history, hosts).filter((copy) => copy.uid === uid)
-    const others = copies.filter((copy) => copy.node !== loser && isConsistent(copy))
-    const chosen = others.filter(({ node }) => node === winner)
-    const own = copies.find(({ node }) => node === loser)
-    const offsets = own ? writesOnlyIn(history, own, chosen.length > 0 ? chosen : others) : []
-
-    for (const offset of offsets) history.acknowledged.delete(offset)
-    world.note(`${offsets.length} writes to ${history.volume} on ${loser} are given up`)
-  }
-
-  world.onVolumeChange((volume) => {
-    const { name } = volume.meta
-    const { attachments, discardingNode } = volume.status
-    const isNew = latestVolumes.get(`volume/${name}`)?.status.discardingNode !== discardingNode
-    latestVolumes.set(`volume/${name}`, volume)
-    if (!isNew || discardingNode === undefined) return
-
-    // The coordinator cannot excuse a loss on its own.
-    if (overridden.has(`node/${discardingNode}`) || overridden.delete(`volume/${name}`)) {
-      giveUp(volume, discardingNode, attachments?.[0]?.node)
+    const copies = copiesOf({ uids: [uid] }, hosts)
+    const kept = copies.filter((copy) => !losers.includes(copy.node) && isConsistent(copy))
+    for (const own of copies.filter(({ node }) => losers.includes(node))) {
+      const offsets = writesOnlyIn(history, own, kept)
+      for (const offset of offsets) history.acknowledged.delete(offset)
+      world.note(`${offsets.length} writes to ${history.volume} on ${own.node} are given up`)
     }
-  })
-
-  // A removed replica is never marked as discarding, so an event announces the loss.
-  world.onEvent(({ message, reason, subject }) => {
-    if (reason !== 'WritesDiscarded') return
-
-    const [node = ''] = message.split(' ')
-    const volume = latestVolumes.get(subject)
-    if (volume && overridden.has(`node/${node}`)) giveUp(volume, node)
-  })
+  }
 
   return (state, command, { outcome }) => {
     const volumesNamed = (names: readonly string[]): Volume[] =>
       names.flatMap((name) => state.volumes.get(name) ?? [])
 
     for (const volume of volumesNamed(volumesDiscardedBy(state, command))) {
-      journal.deletable.add(contentUidOf(volume))
+      const isDeletion = command.type.startsWith('Delete')
+      allowDeletion(contentUidOf(volume), isDeletion ? undefined : outcome.operation)
     }
 
-    if (command.type === 'ConfirmNodeOff') overridden.add(`node/${command.node}`)
+    if (command.type === 'AttachVolume' && command.force) {
+      const volume = state.volumes.get(command.volume)!
+      const reached = nodesReachedFrom(world, command.node, contentUidOf(volume))
+      const others = hosts.map(({ name }) => name).filter((node) => !reached.includes(node))
+      giveUp(volume, others)
+    }
 
-    if (
-      command.type === 'ResolveSplitBrain' ||
-      (command.type === 'AttachVolume' && command.force)
-    ) {
-      overridden.add(`volume/${command.volume}`)
+    if (command.type === 'ResolveSplitBrain') {
+      giveUp(state.volumes.get(command.volume)!, [command.discardNode])
     }
 
     if (command.type === 'LoseNode' && command.acceptDataLoss) {
-      for (const volume of volumesNamed(outcome.losses?.lost ?? [])) giveUp(volume, command.node)
+      for (const volume of volumesNamed(outcome.losses?.lost ?? [])) giveUp(volume, [command.node])
     }
+
+    if (command.type === 'DeletePool' && command.acceptDataLoss) {
+      const { name, node } = command
+      for (const volume of state.volumes.values()) {
+        const isInPool = volume.status.replicas.some(
+          (one) => one.node === node && one.pool === name,
+        )
+        if (isInPool) giveUp(volume, [node])
+      }
+    }
+  }
+}
+
+/** The node, and the peers from which its DRBD resource reads, or would read once it is up. */
+function nodesReachedFrom({ hosts, replication }: World, node: string, uid: string): string[] {
+  const resourceOn = (host: SimulatedHost) => host.replicated.list().find((one) => one.uid === uid)
+  const own = hosts.filter(({ name }) => name === node).map(resourceOn)[0]
+
+  const isReached = (host: SimulatedHost): boolean => {
+    const peer = resourceOn(host)
+    if (!peer || !replication.isLinked(node, host.name)) return false
+
+    return !own || peer.peers.some((link) => link.node === node && isLinked(link))
+  }
+
+  return [node, ...hosts.filter(isReached).map(({ name }) => name)]
+}
+
+/**
+ * Returns the function that lets a content be deleted. If an operation is to discard it, that ends
+ * with the operation, so a cancelled rollback or reinstall excuses nothing.
+ */
+function trackDeletions(world: World): (uid: string, operation: string | undefined) => void {
+  const { deletable } = world.journal
+  const operations = new Map<string, string>()
+
+  // The store lags behind a running coordinator, and a crash takes back what it does not have.
+  function hasEnded(name: string): boolean {
+    const state = world.state()
+    const stored = readCommitted<Operation>(world.disk, `operation/${name}`)
+    return !!state && state.operations.get(name)?.phase !== 'Running' && stored?.phase !== 'Running'
+  }
+
+  world.clock.afterEachStep(() => {
+    for (const [uid, operation] of operations) {
+      if (!hasEnded(operation)) continue
+
+      operations.delete(uid)
+
+      const volume = committedVolume(world.disk, uid)
+      const isKept = volume && !volume.status.rollback && !volume.meta.deletionRequestedAt
+      if (isKept) deletable.delete(uid)
+    }
+  })
+
+  return (uid, operation) => {
+    if (operation === undefined) operations.delete(uid)
+    else if (operations.has(uid) || !deletable.has(uid)) operations.set(uid, operation)
+
+    deletable.add(uid)
   }
 }
 
@@ -108,46 +147,35 @@ function volumesDiscardedBy(state: StateView, command: Command): readonly string
  * the volume without them still takes consent.
  */
 export function recordDestruction(world: World, dead: SimulatedHost): void {
-  const { hosts, journal, state } = world
+  const volumes = [...(world.state()?.volumes.values() ?? [])]
 
-  function record(history: WriteHistory, leaving: readonly string[]): void {
-    const gone = [dead.name, ...leaving]
+  for (const history of world.journal.histories) {
     for (const own of copiesOf(history, [dead])) {
-      const peers = copiesOf(history, hosts).filter(
-        (copy) => !gone.includes(copy.node) && copy.uid === own.uid && isConsistent(copy),
+      // Only a deletion that was ordered while the node lived may go on. Retired data must stay.
+      const gone = [
+        dead.name,
+        ...nodesToldToDelete(committedVolume(world.disk, own.uid)),
+        ...nodesToldToDelete(volumes.find((volume) => contentUidOf(volume) === own.uid)),
+      ]
+
+      const peers = copiesOf({ uids: [own.uid] }, world.hosts).filter(
+        (copy) => !gone.includes(copy.node) && isConsistent(copy),
       )
 
       for (const offset of writesOnlyIn(history, own, peers)) history.destroyed.add(offset)
     }
   }
+}
 
-  // A replica may be deleted in favor of the node's until the coordinator can know of its death.
-  function recordDeletions(volume: Volume): void {
-    const history = journal.find(contentUidOf(volume))
-    const leaving = volume.status.replicas.filter(({ phase }) => phase === 'Deleting')
-    if (history && leaving.length > 0) {
-      record(
-        history,
-        leaving.map(({ node }) => node),
-      )
-    }
-  }
-
-  for (const history of journal.histories) record(history, [])
-  for (const volume of state()?.volumes.values() ?? []) recordDeletions(volume)
-  world.onVolumeChange((volume) => {
-    if (state()?.nodes.get(dead.name)?.status.phase === 'Online') recordDeletions(volume)
-  })
+function nodesToldToDelete(volume: Volume | undefined): string[] {
+  const { replicas = [], retiredNodes = [] } = volume?.status ?? {}
+  return replicas
+    .filter(({ node, phase }) => phase === 'Deleting' && !retiredNodes.includes(node))
+    .map(({ node }) => node)
 }
 
 function writesOnlyIn(history: WriteHistory, own: Copy, others: readonly Copy[]): number[] {
   return [...history.acknowledged].filter(
     (offset) => own.content.has(offset) && !others.some(({ content }) => content.has(offset)),
   )
-}
-
-/** The target of an unfinished resync or transfer is of no use without its source. */
-function isConsistent({ pool, uid }: Copy): boolean {
-  const volume = pool.volumes.get(uid)!
-  return !volume.unlinked && readMetadata(volume)?.state !== 'Inconsistent'
 }

@@ -52,6 +52,7 @@ export interface HostOptions {
   readonly originals: Originals
   /** Whether the agent runs VMs, images and backups too. */
   readonly hasAllDrivers: boolean
+  readonly supportsReflink: boolean | undefined
   readonly peers: PeerNetwork
   readonly journal: Journal
   readonly note: (what: string) => void
@@ -112,7 +113,8 @@ const MARK = 'marked'
 export function createHost(options: HostOptions): SimulatedHost {
   const { name, clock, rng, network, note, originals } = options
   const log = createLogger({ process: 'agent', level: 'silent' })
-  const disk = createFakeDisk({ totalBytes: DISK_BYTES, supportsReflink: rng.next() < 0.5 })
+  const supportsReflink = options.supportsReflink ?? rng.next() < 0.5
+  const disk = createFakeDisk({ totalBytes: DISK_BYTES, supportsReflink })
   const replicated = options.replication.host(name, disk)
   let ledger: Ledger = createMemoryLedger(name)
   const bridges = simulateBridges(DEVICES)

@@ -167,6 +167,8 @@ export function createInjector(world: World): Injector {
       world.note('FAULT older cluster state restored')
 
       const { disk } = world
+      world.diskBeforeRestore = disk.clone()
+
       const modRevision = ++disk.revision
       disk.records.clear()
 

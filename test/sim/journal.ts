@@ -29,7 +29,11 @@ export interface Journal {
   recordCopy(source: Device, target: Device): void
   /** Writes one block. It counts as acknowledged if the writer is still alive on completion. */
   write(device: Device, isAlive?: () => boolean): Promise<void>
+  /** Calls back in the step in which a write is acknowledged. */
+  onAcknowledge(listener: AcknowledgeListener): void
 }
+
+type AcknowledgeListener = (device: Device, offset: number) => void
 
 const BLOCK_BYTES = 4096
 
@@ -47,6 +51,7 @@ export function missingWrites({ acknowledged }: WriteHistory, content: FakeConte
 export function createJournal(report: (problem: string) => void): Journal {
   const byUid = new Map<string, WriteHistory>()
   const histories = new Set<WriteHistory>()
+  const listeners: AcknowledgeListener[] = []
   let lastOffset = 0
   let count = 0
 
@@ -74,6 +79,7 @@ export function createJournal(report: (problem: string) => void): Journal {
     },
     find: (uid) => byUid.get(uid),
     historyOf,
+    onAcknowledge: (listener) => listeners.push(listener),
     recordCopy(source, target) {
       const history = historyOf(source)
       history.uids.add(target.uid)
@@ -93,6 +99,7 @@ export function createJournal(report: (problem: string) => void): Journal {
 
       history.acknowledged.add(offset)
       count++
+      for (const listener of listeners) listener(device, offset)
     },
   }
 }

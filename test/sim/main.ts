@@ -40,6 +40,7 @@ const neverStarted = new Set(Object.keys(OPERATIONS))
 const failed: number[] = []
 let writes = 0
 
+const cpuAtStart = process.cpuUsage()
 const tasks = seeds.map((seed) => ({ mix, seed, faultMs: faultSeconds * 1_000 }))
 await runTasks(tasks, Number(values.jobs) || availableParallelism(), (seed, verdict) => {
   writes += verdict.writes
@@ -50,7 +51,11 @@ await runTasks(tasks, Number(values.jobs) || availableParallelism(), (seed, verd
   if (verdict.problems.length === 0) return
 
   failed.push(seed)
-  for (const problem of verdict.problems) print(`seed ${seed}: ${problem}`)
+
+  // Later problems usually follow from the first.
+  const [firstLine = ''] = verdict.problems[0]!.split('\n')
+  const shown = values.seed === undefined ? [firstLine] : verdict.problems
+  for (const problem of shown) print(`seed ${seed}: ${problem}`)
 
   if (values.traces) {
     mkdirSync(values.traces, { recursive: true })
@@ -58,7 +63,9 @@ await runTasks(tasks, Number(values.jobs) || availableParallelism(), (seed, verd
   }
 })
 
+const { system, user } = process.cpuUsage(cpuAtStart)
 print(`simulated ${seeds.length} seeds: ${writes} acknowledged writes, ${failed.length} failed`)
+print(`CPU time per seed: ${((system + user) / 1e6 / seeds.length).toFixed(2)} s`)
 if (neverStarted.size > 0) print(`operations that no seed started: ${[...neverStarted].join(', ')}`)
 
 if (failed.length > 0) {

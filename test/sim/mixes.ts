@@ -1,5 +1,5 @@
 /** The kinds of random run, as described in README.md. */
-import { simulateOverlapping } from './overlapping/simulate.ts'
+import { MIX_WITHOUT_RESTORES, simulateOverlapping } from './overlapping/simulate.ts'
 import { STORAGE_MIX } from './overlapping/storage-mix.ts'
 import { simulate, type Verdict } from './simulate.ts'
 import { STATUS_MIX } from './status/mix.ts'
@@ -8,6 +8,8 @@ import { STATUS_MIX } from './status/mix.ts'
 export const MIXES: Readonly<Record<string, (seed: number, faultMs: number) => Promise<Verdict>>> =
   {
     overlapping: simulateOverlapping,
+    'no-restores': (seed, faultMs) =>
+      simulateOverlapping(seed, faultMs, { mix: MIX_WITHOUT_RESTORES }),
     safety: (seed, faultMs) => simulateOverlapping(seed, faultMs, { isSafetyOnly: true }),
     storage: (seed, faultMs) => simulateOverlapping(seed, faultMs, { mix: STORAGE_MIX }),
     status: (seed, faultMs) =>

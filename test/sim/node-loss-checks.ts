@@ -5,15 +5,12 @@
 import type { StateView } from '@keelson/coordinator/state'
 import {
   contentUidOf,
-  countedReplicas,
   isDiskful,
-  isLinked,
   type Operation,
-  type PeerState,
-  type Replica,
   subjectName,
   type Volume,
 } from '@keelson/shared/model'
+import { hasOnlyCopy, mayHaveOnlyCopy, needsFencing } from './waits.ts'
 import type { World } from './world.ts'
 
 const WATCH_MS = 100
@@ -73,55 +70,24 @@ function checkRedundancy(world: World, volume: Volume, dead: DeadNode): string[]
   return [`volume ${meta.name} has ${length} of ${wanted} replicas: ${why}`]
 }
 
-/** The dead node has the only up-to-date replica, or could have written without the others. */
+/** The dead node may have the only copy of a write, or could still be writing. */
 function isIrreplaceable(world: World, volume: Volume, dead: DeadNode): boolean {
-  const { attachments, discardingNode, replicas } = volume.status
+  const { attachments, replicas } = volume.status
   const own = replicas.find(({ node }) => node === dead.name)
   if (!own) return false
+  if (upToDateNodes(world, volume).length === 0) return true
 
-  const survivors = upToDateNodes(world, volume)
-
-  // The coordinator cannot tell whether a replica that was out of contact missed writes.
-  const trusted = replicas.filter((one) => !one.quorumHistory && one.node !== discardingNode)
-  if (!trusted.some(({ node }) => survivors.includes(node))) return true
-
-  const { replication } = { ...own, ...own.lastWords }
-
-  // DRBD has no event for a write, so a report need not count those since the link broke.
-  const isLeftBehind = (peer: PeerState): boolean =>
-    peer.outOfSyncBytes > 0 || (replication?.role === 'Primary' && !isLinked(peer))
-
-  const hasUnsentWrites = survivors.every((node) =>
-    replication?.peers.some((peer) => peer.node === node && isLeftBehind(peer)),
-  )
-  // Without quorum, writes are acknowledged although no peer has them.
-  if (hasUnsentWrites && replication?.disk === 'UpToDate' && replication.quorum !== false) {
+  if (hasOnlyCopy(world, volume, dead.name) || mayHaveOnlyCopy(world, volume, dead.name)) {
     return explainsWait(world, volume, new RegExp(`keelson .*(${dead.name}|--force)`))
   }
 
   const wasInUse =
-    replication?.role === 'Primary' || attachments?.some(({ node }) => node === dead.name)
-
-  // The node may not have heard of a replica that is joining or leaving.
-  const voters = countedReplicas(volume).filter(
-    ({ phase, role }) => role !== 'Diskless' && phase !== 'Deleting',
-  )
-
-  // The voters changed after its last report, so it may have a configuration without quorum.
-  const known = [dead.name, ...(replication?.peers ?? []).map(({ node }) => node)]
-  const hasRejoinedAsTiebreaker = ({ node, role }: Replica): boolean =>
-    role === 'TieBreaker' &&
-    !!replication?.peers.some((peer) => peer.node === node && peer.disk === 'UpToDate')
-
-  const isOutvoted =
-    voters.length > 2 &&
-    voters.every((voter) => known.includes(voter.node) && !hasRejoinedAsTiebreaker(voter)) &&
-    replicas.some((one) => survivors.includes(one.node) && one.replication?.quorum)
+    own.replication?.role === 'Primary' || attachments?.some(({ node }) => node === dead.name)
 
   return (
     !!wasInUse &&
-    !isOutvoted &&
     !dead.isConfirmedOff &&
+    needsFencing(world, volume, dead.name) &&
     explainsWait(world, volume, new RegExp(`confirm-off ${dead.name}`))
   )
 }

@@ -1,40 +1,20 @@
 /**
  * The safety checks that run after every step of the clock. They look at disks, devices and guests,
- * and never at the coordinator's records.
+ * and never ask the coordinator.
  */
-import type { FakeContent, FakePool } from '@keelson/agent/storage/pools'
+import { type Copy, copiesOf } from './copies.ts'
 import type { Device } from './devices.ts'
-import type { SimulatedHost } from './host.ts'
 import { missingWrites, type WriteHistory } from './journal.ts'
 import type { Mounts } from './mounts.ts'
+import { watchSoleCopies } from './sole-copies.ts'
 import type { World } from './world.ts'
 
-/** A volume's data in one pool. */
-export interface Copy {
-  readonly node: string
-  readonly pool: FakePool
-  readonly uid: string
-  readonly content: FakeContent
-}
-
-/** The copies of a volume on these nodes. */
-export function copiesOf({ uids }: WriteHistory, hosts: readonly SimulatedHost[]): Copy[] {
-  const copies: Copy[] = []
-  for (const { disk, name: node } of hosts) {
-    for (const pool of disk.pools.values()) {
-      for (const uid of uids) {
-        const volume = pool.volumes.get(uid)
-        if (volume) copies.push({ node, pool, uid, content: volume.content })
-      }
-    }
-  }
-
-  return copies
-}
+export { copiesOf }
 
 /** Starts the checks. Violations go to `world.report`. */
 export function watchSafety(world: World, mounts: Mounts): void {
   const checkDurability = createDurabilityCheck(world)
+  watchSoleCopies(world)
 
   world.clock.afterEachStep(() => {
     checkOneGuest(world)
@@ -105,17 +85,21 @@ function createDurabilityCheck(world: World): (history: WriteHistory) => void {
     }
 
     const missing = missingWrites(history, copies[0]?.content ?? new Map())
+    const isLost = (offset: number): boolean =>
+      !history.destroyed.has(offset) && !copies.some(({ content }) => content.has(offset))
+
+    if (missing.some(isLost)) {
+      // Consent can end, so an excused loss is no evidence.
+      if ([...history.uids].some((uid) => journal.deletable.has(uid))) return
+
+      report(`lost writes: no disk has some acknowledged writes to ${history.volume}`)
+    }
+
     evidence.set(history, {
       writes,
       hosts,
       copies: missing.length > 0 ? copies : copies.slice(0, 1),
     })
-
-    const isLost = (offset: number): boolean =>
-      !history.destroyed.has(offset) && !copies.some(({ content }) => content.has(offset))
-    if (missing.some(isLost) && ![...history.uids].some((uid) => journal.deletable.has(uid))) {
-      report(`lost writes: no disk has some acknowledged writes to ${history.volume}`)
-    }
   }
 }
 

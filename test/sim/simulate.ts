@@ -12,6 +12,7 @@ import { checkRecovery, watchReplicaRemovals } from './node-loss-checks.ts'
 import { type Expectations, request } from './request.ts'
 import { checkRouting } from './routing.ts'
 import { setUpWorld } from './set-up.ts'
+import { watchSoleCopies } from './sole-copies.ts'
 import { createUsers } from './users.ts'
 import { runClient } from './workload.ts'
 import { createWorld, type World } from './world.ts'
@@ -55,6 +56,8 @@ export async function simulate(seed: number, chaosMs = CHAOS_MS): Promise<Verdic
     problems.push(`unexpected: ${known}`)
     abort.abort(error)
   }
+
+  watchSoleCopies(world)
 
   const users = createUsers(world)
   const setUp = setUpWorld(world)
@@ -110,10 +113,10 @@ export async function simulate(seed: number, chaosMs = CHAOS_MS): Promise<Verdic
   await world.clock.run(10_000)
   await end
   return {
-    problems,
+    problems: [...world.problems, ...problems],
     trace,
     operations,
-    writes: users.acknowledged(),
+    writes: world.journal.count,
   }
 }
 

@@ -2,9 +2,10 @@
  * People who use replicated volumes. They attach them here and there and write wherever a volume
  * may be written, and they remember what was acknowledged: no later user may miss any of it.
  */
-import type { StateView } from '@keelson/coordinator/state'
 import { isDiskful, type Volume } from '@keelson/shared/model'
 import { sleep } from '@keelson/shared/runtime'
+import { isSameContent } from './copies.ts'
+import { findDevice } from './devices.ts'
 import type { SimulatedHost } from './host.ts'
 import { request } from './request.ts'
 import type { World } from './world.ts'
@@ -15,23 +16,17 @@ export interface Users {
   run(signal: AbortSignal): Promise<void>
   /** Gives all volumes back: what is used stays where it is, and moves would wait for ever. */
   leave(): Promise<void>
-  /** How many writes were acknowledged. */
-  acknowledged(): number
-  /** What later users missed, and what replicas lack or have alone once all is mended. */
+  /** What replicas lack or have alone once all is mended. */
   problems(): string[]
 }
 
 const ACTOR = 'user/sim'
-const BLOCK_BYTES = 4096
 
 /** Users of a world who have not begun. */
 export function createUsers(world: World): Users {
-  /** Offsets by uid of the content. */
-  const acknowledged = new Map<string, Set<number>>()
+  const { journal, report } = world
   /** Host that wrote last, by uid of the content. */
   const writers = new Map<string, string>()
-  const missed: { readonly name: string; readonly text: string }[] = []
-  let offset = 0
 
   async function run(signal: AbortSignal): Promise<void> {
     const { clock, rng } = world
@@ -50,55 +45,26 @@ export function createUsers(world: World): Users {
     for (const { uid, name, role, suspended } of host.replicated.list()) {
       if (role !== 'Primary' || suspended.length > 0) continue
 
-      const known = acknowledged.get(uid) ?? new Set<number>()
-      acknowledged.set(uid, known)
-
       if (writers.get(uid) !== host.name) {
         writers.set(uid, host.name)
+        const known = journal.find(uid)?.acknowledged ?? []
         const lost = [...known].filter((at) => host.replicated.read(uid, at) === undefined)
-        const text = `${host.name} misses ${lost.length} writes of ${name}`
-        if (lost.length > 0) missed.push({ name, text })
+        if (lost.length > 0) {
+          report(`stale data: ${host.name} misses ${lost.length} writes of ${name}`)
+        }
       }
 
-      offset += BLOCK_BYTES
-
-      const at = offset
-
       // A write that fails may or may not be there; only an answer is a promise.
-      host.replicated.write(uid, at, 'written').then(
-        () => known.add(at),
-        () => undefined,
-      )
+      journal.write(findDevice(host, name)!).catch(() => undefined)
     }
   }
 
   return {
     run,
     leave: () => detachAll(world),
-    acknowledged: () => [...acknowledged.values()].reduce((sum, { size }) => sum + size, 0),
-    problems() {
-      const { state } = world.coordinator()!().pipeline
-      const givenUp = namesGivenUp(state)
-      return [
-        ...missed.flatMap(({ name, text }) => (givenUp.has(name) ? [] : text)),
-        ...[...state.volumes.values()].flatMap((volume) =>
-          compare(world, volume, givenUp.has(volume.meta.name) ? new Map() : acknowledged),
-        ),
-      ]
-    },
+    problems: () =>
+      [...world.state()!.volumes.values()].flatMap((volume) => compare(world, volume)),
   }
-}
-
-/**
- * Volumes without a quorum requirement on a node that was confirmed off. The writes that only this
- * node had are discarded, and an event has reported that.
- */
-function namesGivenUp({ events }: StateView): ReadonlySet<string> {
-  const told = [...events.values()].filter(
-    ({ message, reason }) => reason === 'VolumeAttached' && message.endsWith('are discarded'),
-  )
-
-  return new Set(told.map(({ subject }) => subject.slice('volume/'.length)))
 }
 
 /** Gives some replicated volume to a host, or takes it away. */
@@ -143,11 +109,7 @@ const isReplicated = ({ status }: Volume): boolean =>
   status.replicas.some(({ drbdNodeId }) => drbdNodeId !== undefined)
 
 /** All replicas hold the same, and everything that was acknowledged. */
-function compare(
-  world: World,
-  volume: Volume,
-  acknowledged: ReadonlyMap<string, ReadonlySet<number>>,
-): string[] {
+function compare(world: World, volume: Volume): string[] {
   if (!isReplicated(volume)) return []
 
   const { name } = volume.meta
@@ -161,11 +123,12 @@ function compare(
   })
 
   return contents.flatMap(({ node, uid, content }) => {
-    const lost = [...(acknowledged.get(uid) ?? [])].filter((offset) => !content.has(offset))
+    const lost = [...(world.journal.find(uid)?.acknowledged ?? [])].filter(
+      (offset) => !content.has(offset),
+    )
+
     const first = contents[0]!
-    const differs =
-      content.size !== first.content.size ||
-      [...content].some(([offset, data]) => first.content.get(offset) !== data)
+    const differs = !isSameContent(content, first.content)
 
     return [
       ...(lost.length > 0 ? [`${node} has lost ${lost.length} writes of ${name}`] : []),

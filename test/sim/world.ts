@@ -14,7 +14,6 @@ import type { StateView } from '@keelson/coordinator/state'
 import { createMemoryDisk, type MemoryDisk, type Transaction } from '@keelson/coordinator/store'
 import { KeelsonError } from '@keelson/shared/errors'
 import { createLogger } from '@keelson/shared/logging'
-import type { Volume } from '@keelson/shared/model'
 import { type Rng, seededRng } from '@keelson/shared/runtime'
 import { startInProcess, type Terms } from '../programs/in-process.ts'
 import { createHost, type Originals, type SimulatedHost } from './host.ts'
@@ -34,6 +33,8 @@ export interface World {
   /** What connects the hosts' replicas. */
   readonly replication: FakeReplicationNetwork
   readonly disk: MemoryDisk
+  /** What the store held when an older cluster state replaced it. */
+  diskBeforeRestore?: MemoryDisk
   /** The nodes that have not been destroyed. */
   hosts: readonly SimulatedHost[]
   /** The cluster state; undefined while no coordinator serves. */
@@ -55,16 +56,10 @@ export interface World {
   /** The violations so far, each once. */
   readonly problems: ReadonlySet<string>
   report(problem: string): void
-  /** Calls back with each version of a volume's record that becomes durable. */
-  onVolumeChange(listener: (volume: Volume) => void): void
-  /** Calls back with each event that becomes durable. */
-  onEvent(listener: EventListener): void
   note(what: string): void
   /** Ends everything. */
   close(): Promise<void>
 }
-
-type EventListener = (event: { reason: string; subject: string; message: string }) => void
 
 /** What a seed does not decide. */
 export interface WorldOptions {
@@ -74,6 +69,8 @@ export interface WorldOptions {
   readonly drbd?: 8 | 9
   /** Whether agents run VMs, images and backups too. */
   readonly hasAllDrivers?: boolean
+  /** Whether pools can snapshot a volume that is in use. Default: on half of the nodes. */
+  readonly supportsReflink?: boolean
 }
 
 const START_MS = Date.UTC(2030, 0, 1)
@@ -107,23 +104,13 @@ export function createWorld(seed: number, options: WorldOptions = {}): World {
     problems.add(problem)
   }
 
-  const volumeListeners: ((volume: Volume) => void)[] = []
-  const eventListeners: EventListener[] = []
-
   /** Reads the store instead of the feed, which misses what a crashed coordinator committed. */
   function afterCommit({ operations }: Transaction): KeelsonError | undefined {
     for (const operation of operations) {
-      if (operation.type !== 'put') continue
+      if (operation.type !== 'put' || !operation.key.startsWith('event/')) continue
 
-      const { key, value } = operation
-
-      if (key.startsWith('event/')) {
-        const { message, reason, subject } = JSON.parse(value).r
-        world.note(`  ${reason} ${subject}: ${message}`)
-        for (const listener of eventListeners) listener({ message, reason, subject })
-      } else if (key.startsWith('volume/')) {
-        for (const listener of volumeListeners) listener(JSON.parse(value).r)
-      }
+      const { message, reason, subject } = JSON.parse(operation.value).r
+      world.note(`  ${reason} ${subject}: ${message}`)
     }
 
     return storeFault()
@@ -134,8 +121,6 @@ export function createWorld(seed: number, options: WorldOptions = {}): World {
     problems,
     report,
     journal: createJournal(report),
-    onVolumeChange: (listener) => volumeListeners.push(listener),
-    onEvent: (listener) => eventListeners.push(listener),
     storeDelayMs: 2,
     rng,
     waitsInFull: seed % 10 === 0,
@@ -213,6 +198,7 @@ export function createWorld(seed: number, options: WorldOptions = {}): World {
       replication,
       peers,
       hasAllDrivers: options.hasAllDrivers ?? false,
+      supportsReflink: options.supportsReflink,
       journal: world.journal,
       note: world.note,
       report,

@@ -5,6 +5,7 @@ import { contentUidOf } from '@keelson/shared/model'
 import { nodeLossImpact } from '../../../coordinator/src/kinds/cluster/node/remove-lost.ts'
 import { finishedCopies } from '../../../coordinator/src/testing/operations/imports.ts'
 import { ACTOR } from '../admin.ts'
+import { hasOnlyCopy, mayHaveOnlyCopy } from '../waits.ts'
 import { endShutdown } from './faults.ts'
 import type { Run } from './run.ts'
 
@@ -85,7 +86,8 @@ export async function confirmDisklessDeletions({ admin, world }: Run): Promise<v
 }
 
 /** Runs `node delete --lost`, and returns the volumes that it announced as lost. */
-export async function deleteDestroyedNode({ admin, world }: Run, node: string): Promise<string[]> {
+export async function deleteDestroyedNode(run: Run, node: string): Promise<string[]> {
+  const { admin, world } = run
   const state = world.state()
   if (!state?.nodes.has(node)) return []
 
@@ -95,7 +97,15 @@ export async function deleteDestroyedNode({ admin, world }: Run, node: string): 
     return lost.includes(name) || replicas.every((one) => one.node === node)
   })
 
-  // The loss is announced first, because the confirmation gives up the node's unreplicated writes.
+  // The administrator believes the announcement, so a false one would cost a healthy volume.
+  for (const volume of run.wasRestored
+    ? []
+    : lost.flatMap((name) => state.volumes.get(name) ?? [])) {
+    if (hasOnlyCopy(world, volume, node) || mayHaveOnlyCopy(world, volume, node)) continue
+
+    world.report(`false loss: ${volume.meta.name} is announced as lost with ${node}`)
+  }
+
   const isDeleted = !(await admin.send('LoseNode', { node, acceptDataLoss: lost.length > 0 }))
   if (isDeleted) return volumes
 

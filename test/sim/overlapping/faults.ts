@@ -54,25 +54,47 @@ async function confirmOff(run: Run, node: string): Promise<Repair> {
 }
 
 /**
- * The administrator takes a node with a dead agent for a dead node. The coordinator can know better
- * only while a peer reports a connection to it, so the mistake is made only then.
+ * The administrator takes a silent node for a dead one. While a peer reports a connection to it,
+ * the coordinator must refuse that. Otherwise it cannot see through a false `confirm-off`, but
+ * `node delete --lost` claims nothing about the node's power, and must still be safe.
  */
 async function mistakeForDead(run: Run, node: string): Promise<Repair> {
   const { admin, faults, world } = run
-  const startAgent = faults.killAgent(node)
+  const repair = pick(world.rng, [faults.killAgent, faults.killAgent, faults.isolate])(node)
 
   let witnesses = witnessesOf(run, node)
   for (let elapsedMs = 0; elapsedMs < OFFLINE_MS; elapsedMs += SAMPLE_MS) {
     await sleep(world.clock, SAMPLE_MS)
+    if (witnesses.length === 0) continue
+
     witnesses = witnessesOf(run, node).filter((one) => witnesses.includes(one))
-    if (witnesses.length === 0) return startAgent
+  }
+
+  if (witnesses.length === 0) {
+    await deleteLivingNode(run, node)
+    return repair
   }
 
   const refusal = await (world.rng.next() < 0.5
     ? admin.send('LoseNode', { node, acceptDataLoss: false })
     : admin.send('ConfirmNodeOff', { node, why: 'it does not answer' }))
   if (!refusal) world.report(`living node: ${node} was accepted as dead while it replicates`)
-  return startAgent
+  return repair
+}
+
+/** If the deletion is accepted, the node runs on for a while. A run loses at most one node. */
+async function deleteLivingNode(run: Run, node: string): Promise<void> {
+  if (run.destroyedNode !== undefined) return
+
+  run.destroyedNode = node
+
+  if (await run.admin.send('LoseNode', { node, acceptDataLoss: false })) {
+    run.destroyedNode = undefined
+    return
+  }
+
+  await sleep(run.world.clock, OFFLINE_MS)
+  run.faults.destroy(node)
 }
 
 /** The replicas, as "node/volume", that are connected to `node` and can report that promptly. */

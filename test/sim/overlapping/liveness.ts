@@ -1,111 +1,111 @@
 /** What must work again: first while one node stays broken, and then with every fault repaired. */
 
-import { membershipOf, type StateView } from '@keelson/coordinator/state'
-import { contentUidOf, isDiskful, type VirtualMachine, type Volume } from '@keelson/shared/model'
-import { keptQuorumAlone } from '../../../coordinator/src/kinds/storage/replica/possible-writers.ts'
 import {
-  dataReplicas,
-  isCurrent,
-} from '../../../coordinator/src/kinds/storage/replica/preconditions.ts'
+  contentUidOf,
+  isDiskful,
+  storageNameOf,
+  type VirtualMachine,
+  type Volume,
+} from '@keelson/shared/model'
 import { checkMoments, checkSnapshotCopies, lacksOnlyNodes } from '../checks.ts'
 import type { Cluster } from '../cluster.ts'
-import { volumesOn } from '../devices.ts'
-import type { SimulatedHost } from '../host.ts'
+import { isSameContent } from '../copies.ts'
+import { findDevice, volumesOn } from '../devices.ts'
 import { missingWrites } from '../journal.ts'
-import { copiesOf } from '../safety.ts'
+import { hasOnlyCopy, mayHaveOnlyCopy, needsFencing } from '../waits.ts'
 import type { Run } from './run.ts'
 
-/** Each VM whose disks are usable without the broken node must run, and no status may lie. */
-export function checkMajority(run: Run, broken: string, { mayAwaitProof = false } = {}): string[] {
-  const state = run.world.state()
-  if (!state) return ['no coordinator serves']
+type Waiter = VirtualMachine | Volume
 
-  return idleVms(run).flatMap((vm) => {
+const REMEDY = /keelson \w|\b(bring|reconnect|restore) /
+
+/**
+ * With one node broken, each VM and each attached volume must write, unless it needs that node and
+ * says so. With `mayAwaitProof`, a doubt that the record leaves is need enough.
+ */
+export function checkFailover(
+  cluster: Cluster,
+  broken: string,
+  { mayAwaitProof = false } = {},
+): string[] {
+  const { world } = cluster
+  if (!world.state()) return ['no coordinator serves']
+
+  const namesNode = (waiter: Waiter): boolean =>
+    messagesOf(waiter).some((message) => new RegExp(`\\b${broken}\\b`).test(message))
+
+  const namesRemedy = (waiter: Waiter): boolean =>
+    namesNode(waiter) && messagesOf(waiter).some((message) => REMEDY.test(message))
+
+  // The record of a diskless writer never goes away, so its doubt needs no earlier fault.
+  const mayWait = (volume: Volume): boolean =>
+    hasOnlyCopy(world, volume, broken) ||
+    ((mayAwaitProof || hasRemoteWriter(volume)) && mayHaveOnlyCopy(world, volume, broken))
+
+  function checkVm(vm: VirtualMachine): string[] {
     const { conditions } = vm.status
     if (conditions.some(({ status, type }) => type === 'Ready' && status === 'True')) {
-      return `false status: ${vm.meta.name} is Ready but does not write`
+      return [`false status: ${vm.meta.name} is Ready but does not write`]
     }
 
-    return canRun(run, vm, broken) && !(mayAwaitProof && awaitsEvidence(state, vm, broken))
-      ? `no failover: with only ${broken} broken, ${describeVm(vm)}`
-      : []
-  })
+    const situation = `with only ${broken} broken, ${describeVm(vm)}`
+    if (!disksOf(cluster, vm).some(mayWait)) return [`no failover: ${situation}`]
+
+    return namesRemedy(vm) ? [] : [`unexplained wait: ${situation}`]
+  }
+
+  function checkAttachment({ node, volume }: Attached): string[] {
+    const situation = `with only ${broken} broken, ${describeAttachment({ node, volume })}`
+    const asksForFencing = namesFencing(volume, broken) && needsFencing(world, volume, broken)
+    const isPromoted = deviceOf(cluster, { node, volume })?.isWritable()
+
+    // Unlike a VM, an application cannot be moved away from the broken node.
+    const isAccepted = node === broken || mayWait(volume) || (asksForFencing && !isPromoted)
+    if (!isAccepted) return [`frozen writer: ${situation}`]
+
+    const isExplained = node === broken ? namesNode(volume) : namesRemedy(volume)
+    return isExplained ? [] : [`unexplained wait: ${situation}`]
+  }
+
+  return [
+    ...idleVms(cluster).flatMap(checkVm),
+    ...idleAttachments(cluster).flatMap(checkAttachment),
+  ]
 }
 
 /**
- * A node that may write without its peers cannot be outvoted. If only such VMs are still down,
- * and they ask for it, the administrator fences the node. They must then run like any other.
+ * A node that could write without its peers cannot be outvoted. If only such VMs are down without
+ * needing its data, and they ask for it, the administrator fences the node. They must then run.
  */
-export async function fenceIfRequired(run: Run, broken: string): Promise<void> {
-  const state = run.world.state()
-  if (!state) return
+export async function fenceIfRequired(run: Cluster, broken: string): Promise<void> {
+  const { world } = run
+  if (!world.state()) return
 
-  function mayWriteAlone(volume: Volume): boolean {
-    const writer = volume.status.writers?.find(({ node }) => node === broken)
-    if (writer && keptQuorumAlone(volume, writer)) return true
+  const mayWait = (volume: Volume): boolean =>
+    hasOnlyCopy(world, volume, broken) || mayHaveOnlyCopy(world, volume, broken)
 
-    return [membershipOf(state!, volume), ...(writer?.memberships ?? [])].some(
-      (one) => !one.hasQuorum,
-    )
-  }
+  // A guest that hangs on a healthy node needs a grant, and nobody's fencing.
+  const awaitsFencing = (vm: VirtualMachine): boolean =>
+    namesFencing(vm, broken) &&
+    run.guestsOf(vm.meta.name).every((node) => node === broken) &&
+    disksOf(run, vm).some((volume) => needsFencing(world, volume, broken))
 
-  const needsFencing = ({ status }: VirtualMachine): boolean =>
-    status.conditions.some(({ message }) => message.includes(`confirm-off ${broken}`)) &&
-    status.disks.some(({ volume }) => mayWriteAlone(state.volumes.get(volume)!))
-
-  const down = idleVms(run).filter(
-    (vm) => canRun(run, vm, broken) && !awaitsEvidence(state, vm, broken),
-  )
-  if (down.length === 0 || !down.every(needsFencing)) return
+  const down = idleVms(run).filter((vm) => !disksOf(run, vm).some(mayWait))
+  if (down.length === 0 || !down.every(awaitsFencing)) return
 
   run.faults.powerOff(broken)
   await run.admin.send('ConfirmNodeOff', { node: broken, why: 'powered off by hand' })
 }
 
-function canRun(run: Run, { status }: VirtualMachine, broken: string): boolean {
-  const { volumes } = run.world.state()!
-  return status.disks.every(({ volume }) => hasQuorumWithout(run, volumes.get(volume), broken))
+function hasRemoteWriter({ status }: Volume): boolean {
+  return (status.soleCopies ?? []).some(({ remote }) => remote)
 }
 
-/**
- * Replicas can have every write without anyone being able to prove it. Waiting is then correct,
- * provided that the VM's status gives this reason and a remedy.
- */
-function awaitsEvidence(state: StateView, { status }: VirtualMachine, broken: string): boolean {
-  const isUnproven = status.disks.some(({ volume }) =>
-    dataReplicas(state.volumes.get(volume)!).every((one) => one.node === broken || !isCurrent(one)),
-  )
-
-  const explanation =
-    /(may lack|may have writes|may be outdated).*(keelson|bring|reconnect|restore|resync)/
-
-  return isUnproven && status.conditions.some(({ message }) => explanation.test(message))
+function namesFencing(waiter: Waiter, node: string): boolean {
+  return messagesOf(waiter).some((message) => message.includes(`confirm-off ${node}`))
 }
 
-/** Asks the kernels, because the coordinator's opinion is what is being tested. */
-function hasQuorumWithout({ world }: Run, volume: Volume | undefined, broken: string): boolean {
-  const uid = volume && contentUidOf(volume)
-  const history = world.journal.find(uid ?? '')
-  const hasAllWrites = (host: SimulatedHost): boolean =>
-    !history ||
-    copiesOf(history, [host]).some(({ content }) => missingWrites(history, content).length === 0)
-
-  const resources = world.hosts
-    .filter((host) => host.name !== broken && hasAllWrites(host))
-    .flatMap(({ replicated }) => replicated.list().filter((resource) => resource.uid === uid))
-
-  // DRBD also reports quorum when it is turned off, as it is with fewer than three voters.
-  const voters = volume?.status.replicas.filter(
-    ({ node, phase, role }) => node !== broken && role !== 'Diskless' && phase !== 'Deleting',
-  )
-
-  return (
-    (voters?.length ?? 0) >= 2 &&
-    resources.some(({ disk, quorum }) => quorum && disk === 'UpToDate')
-  )
-}
-
-/** Without faults, VMs run, operations end, and each replica has every acknowledged write. */
+/** Without faults, VMs run, operations end, and all replicas are equal and complete. */
 export function checkRepaired(run: Cluster): string[] {
   const state = run.world.state()
   if (!state) return ['no coordinator serves']
@@ -113,6 +113,7 @@ export function checkRepaired(run: Cluster): string[] {
   return [
     ...[...state.volumes.values()].flatMap((volume) => checkVolume(run, volume)),
     ...idleVms(run).map((vm) => `VM down: ${describeVm(vm)}`),
+    ...idleAttachments(run).map((one) => `frozen writer: ${describeAttachment(one)}`),
     ...state
       .runningOperations()
       .map(
@@ -146,13 +147,60 @@ function checkVolume({ host, world }: Cluster, volume: Volume): string[] {
   const leftover = status.replicas.find(({ phase }) => phase === 'Deleting')
   if (leftover) return [`replica stays: ${meta.name} on ${leftover.node}: ${leftover.message}`]
 
+  const [retired] = status.retiredNodes ?? []
+  if (retired) return [`replica stays: ${meta.name} still lists ${retired} as retired`]
+
+  // A grant that never ended would excuse every later wait. DRBD cannot keep a single replica, a
+  // diskless writer or a writer beside a diskless member from writing to one disk.
+  const grant = status.soleCopies?.find(({ remote }) => !remote)
+  if (grant && status.replicas.length >= 2 && status.replicas.every(isDiskful)) {
+    return [`sole copy stays: ${meta.name} is Ready, but lists ${grant.node} as ${grant.stage}`]
+  }
+
   const uid = contentUidOf(volume)
   const history = world.journal.find(uid)
-  return status.replicas.filter(isDiskful).flatMap(({ node }) => {
-    const copy = volumesOn(host(node)).find((one) => one.uid === uid)
-    const isComplete = copy && (!history || missingWrites(history, copy.content).length === 0)
-    return isComplete ? [] : `stale replica: ${meta.name} is Ready, but ${node} lacks writes`
+  const copies = status.replicas.filter(isDiskful).map(({ node }) => ({
+    node,
+    content: volumesOn(host(node)).find((one) => one.uid === uid)?.content,
+  }))
+
+  return copies.flatMap(({ content, node }) => {
+    if (!content || (history && missingWrites(history, content).length > 0)) {
+      return `stale replica: ${meta.name} is Ready, but ${node} lacks writes`
+    }
+
+    // A write that was never acknowledged may be kept or undone, but not on some replicas only.
+    const first = copies[0]!
+    return isSameContent(content, first.content ?? content)
+      ? []
+      : `different replicas: ${meta.name} is Ready, but ${node} and ${first.node} differ`
   })
+}
+
+interface Attached {
+  readonly volume: Volume
+  readonly node: string
+}
+
+/** The attachments on which a write would not complete, except those of VMs and handovers. */
+function idleAttachments(cluster: Cluster): Attached[] {
+  const { nodeIndex, volumes } = cluster.world.state()!
+  return [...volumes.values()]
+    .filter(({ meta }) => nodeIndex.vmsOf(meta.name).size === 0 && !meta.deletionRequestedAt)
+    .flatMap((volume) =>
+      (volume.status.attachments ?? [])
+        .filter(({ expiresAt }) => expiresAt === undefined)
+        .map(({ node }) => ({ volume, node })),
+    )
+    .filter((attached) => !deviceOf(cluster, attached)?.acceptsWrites())
+}
+
+function deviceOf({ host }: Cluster, { node, volume }: Attached) {
+  return findDevice(host(node), storageNameOf(volume))
+}
+
+function disksOf({ world }: Cluster, { status }: VirtualMachine): Volume[] {
+  return status.disks.flatMap(({ volume }) => world.state()!.volumes.get(volume) ?? [])
 }
 
 /** The VMs that should run and do not write. */
@@ -165,7 +213,16 @@ function idleVms({ isWriting, world }: Cluster): VirtualMachine[] {
   )
 }
 
-function describeVm({ meta, status }: VirtualMachine): string {
-  const messages = status.conditions.flatMap(({ message }) => message || [])
-  return `${meta.name} is ${status.phase} on ${status.node || 'no node'} (${messages.join('; ')})`
+function messagesOf({ status }: Waiter): string[] {
+  const parts = [...status.conditions, ...('replicas' in status ? status.replicas : [])]
+  return parts.flatMap(({ message }) => message || [])
+}
+
+function describeVm(vm: VirtualMachine): string {
+  const { node, phase } = vm.status
+  return `${vm.meta.name} is ${phase} on ${node || 'no node'} (${messagesOf(vm).join('; ')})`
+}
+
+function describeAttachment({ node, volume }: Attached): string {
+  return `${volume.meta.name} takes no writes on ${node} (${messagesOf(volume).join('; ')})`
 }

@@ -1,6 +1,7 @@
 /** Selects the VMs that must work without manual repair after a restore of the cluster state. */
 import type { MemoryDisk } from '@keelson/coordinator/store'
 import { contentUidOf, sameData, type VirtualMachine, type Volume } from '@keelson/shared/model'
+import { readCommitted } from '../committed.ts'
 
 /**
  * Whether a backup still knows where the VM's data is. The VM itself may have migrated, failed over
@@ -11,8 +12,8 @@ export function describesStorageOf(vm: string, backup: MemoryDisk, latest: Memor
 }
 
 function storageOf(vm: string, store: MemoryDisk): readonly unknown[] | undefined {
-  return read<VirtualMachine>(store, `virtualMachine/${vm}`)?.status.disks.map((disk) => {
-    const volume = read<Volume>(store, `volume/${disk.volume}`)
+  return readCommitted<VirtualMachine>(store, `virtualMachine/${vm}`)?.status.disks.map((disk) => {
+    const volume = readCommitted<Volume>(store, `volume/${disk.volume}`)
     const replicas = volume?.status.replicas.map(({ drbdNodeId, drbdPort, node, phase, role }) => [
       node,
       role,
@@ -23,9 +24,4 @@ function storageOf(vm: string, store: MemoryDisk): readonly unknown[] | undefine
 
     return [volume && contentUidOf(volume), replicas]
   })
-}
-
-function read<T>({ records }: MemoryDisk, key: string): T | undefined {
-  const record = records.get(key)
-  return record && JSON.parse(record.value).r
 }

@@ -16,7 +16,7 @@ export interface Run extends Cluster {
   wasRestored?: boolean
   /** The VMs whose storage the restored cluster state describes correctly. */
   restoredVms?: readonly string[]
-  destroyedNode?: string
+  destroyedNode?: string | undefined
   newName(prefix: string): string
 }
 

@@ -12,7 +12,7 @@ import {
   startRestoredVms,
 } from './cleanup.ts'
 import { FAULTS } from './faults.ts'
-import { checkMajority, checkRepaired, checkRestored, fenceIfRequired } from './liveness.ts'
+import { checkFailover, checkRepaired, checkRestored, fenceIfRequired } from './liveness.ts'
 import { COMMANDS, cancelOperation, OPERATIONS, pickSubject, reattach } from './operations.ts'
 import { anyNode, drawSubset, type Mix, pause, pick, type Run, repeat } from './run.ts'
 
@@ -26,10 +26,21 @@ const FAILOVER_MS = 50_000
 /** How long a check must keep passing. By then, every node has noticed the last change. */
 const STABLE_MS = 10_000
 
+type FaultName = keyof typeof FAULTS
+
+const FAULT_NAMES = Object.keys(FAULTS) as FaultName[]
+
 /** Every fault and every operation. */
-export const GENERAL_MIX: Mix = {
-  drawVms: (rng) => pick(rng, [['web'], ['web', 'db']]),
-  startActors,
+export const GENERAL_MIX: Mix = mixOf(FAULT_NAMES)
+
+/** The same, but the cluster state is never restored from a backup. */
+export const MIX_WITHOUT_RESTORES: Mix = mixOf(FAULT_NAMES.filter((name) => name !== 'restore'))
+
+function mixOf(faults: readonly FaultName[]): Mix {
+  return {
+    drawVms: (rng) => pick(rng, [['web'], ['web', 'db']]),
+    startActors: (run) => startActors(run, faults),
+  }
 }
 
 let runs = 0
@@ -102,7 +113,7 @@ async function runPhases(run: Run, mix: Mix, faultMs: number, end: AbortControll
   if (problems.size > 0) return
 
   const awaitedProof =
-    !run.wasRestored && !run.isSafetyOnly && checkMajority(run, broken).length > 0
+    !run.wasRestored && !run.isSafetyOnly && checkFailover(run, broken).length > 0
 
   faults.repair()
   world.note('everything is repaired')
@@ -133,7 +144,7 @@ function expectFailover(
 ): Promise<void> {
   return expectEventually(run, async () => {
     await fenceIfRequired(run, broken)
-    return checkMajority(run, broken, options)
+    return checkFailover(run, broken, options)
   })
 }
 
@@ -153,14 +164,14 @@ async function createWorkloads(run: Run): Promise<void> {
 }
 
 /** Draws the seed's faults, work and rates, and runs them until the run's signal aborts. */
-function startActors(run: Run): Promise<unknown> {
+function startActors(run: Run, faultNames: readonly FaultName[]): Promise<unknown> {
   const { admin, signal, world } = run
   const { rng } = world
   const keysOf = <T extends object>(table: T) => Object.keys(table) as (keyof T)[]
 
   // Every seed has partitions and membership changes, where most bugs have been.
   const faults = [
-    ...drawSubset(rng, keysOf(FAULTS), 0.15),
+    ...drawSubset(rng, faultNames, 0.15),
     ...drawSubset(rng, ['powerOff', 'isolate', 'cutReplication', 'cutLink'] as const, 0.4),
   ]
 

@@ -4,7 +4,6 @@
  */
 import { createSnapshotCommand } from '@keelson/coordinator/kinds'
 import { sleep } from '@keelson/shared/runtime'
-import { isConnected } from '../../../coordinator/src/kinds/storage/replica/connections.ts'
 import { ACTOR, type Answer } from '../admin.ts'
 import type { SimulatedHost } from '../host.ts'
 import { all, type Repair } from '../injector.ts'
@@ -33,7 +32,7 @@ const ACTIONS: readonly ((run: Run, subject: Subject) => Promise<unknown>)[] = [
   OPERATIONS.VolumeMove,
   OPERATIONS.VolumeMove,
   OPERATIONS.ReplicaAdd,
-  removeVoter,
+  removeReplica,
   cancelOperation,
 ]
 
@@ -46,7 +45,7 @@ const isUpToDate = ({ disk }: Resource): boolean => disk === 'UpToDate'
 const isSyncSource = ({ peers }: Resource): boolean =>
   peers.some(({ replication }) => replication === 'SyncSource')
 
-/** Two volumes that change their writer and their voters all the time. */
+/** Two volumes that change their writer and their replicas all the time. */
 export const STORAGE_MIX: Mix = { drawVms: () => [], startActors }
 
 /** What a seed has drawn. */
@@ -144,7 +143,7 @@ async function interruptPromotion(run: StorageRun, volume: string): Promise<void
   await run.repairLater(repair)
 }
 
-/** A change of voters loses a node as a resync begins or ends. */
+/** A change of replicas loses a node as a resync begins or ends. */
 async function interruptSync(run: StorageRun, volume: string): Promise<void> {
   await run.act(volume)
   const repair = await interrupt(run, volume, pick(run.world.rng, [isUpToDate, isSyncSource]))
@@ -212,9 +211,7 @@ async function interruptHandover(run: StorageRun, volume: string): Promise<void>
   await pause(run, 3 * WRITE_MS)
   mounts.remove(volume)
 
-  // The rule assumes that the source's report of a broken link arrives before the detach.
-  const own = status()?.replicas.find((one) => one.node === source)
-  if (own && !isConnected(own, node)) await admin.send('DetachVolume', { volume, node: source })
+  await admin.send('DetachVolume', { volume, node: source })
   if (status()?.attachments?.every((one) => one.node === node)) mounts.add(node, volume)
 
   await run.repairLater(repair)
@@ -246,10 +243,8 @@ async function changeWriter(run: Run, volume: string): Promise<void> {
   )
 }
 
-/** Prefers the tiebreaker, whose removal turns quorum off. */
-function removeVoter({ admin }: Run, { node, record, volume }: Subject): Answer {
-  const tiebreaker = record.status.replicas.find(({ role }) => role === 'TieBreaker')
-  return admin.send('RemoveReplica', { volume, node: tiebreaker?.node ?? node })
+function removeReplica({ admin, world }: Run, { record, volume }: Subject): Answer {
+  return admin.send('RemoveReplica', { volume, node: pick(world.rng, record.status.replicas).node })
 }
 
 /** A rollback loses the nodes with the snapshot just as it has begun. */

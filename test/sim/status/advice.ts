@@ -1,14 +1,12 @@
 /**
  * Follows every command in the findings. They are sent without the consent that excuses a loss, so
- * the safety checks report any loss that the findings did not announce.
+ * the safety checks report any loss that they cause.
  */
 
-import { type Command, type CommandFields, volumesAtRiskOn } from '@keelson/coordinator/kinds'
-import { contentUidOf } from '@keelson/shared/model'
+import type { Command, CommandFields } from '@keelson/coordinator/kinds'
 import { ACTOR } from '../admin.ts'
 import type { Run } from '../overlapping/run.ts'
 import { request } from '../request.ts'
-import { copiesOf } from '../safety.ts'
 import { readStatus } from './status.ts'
 
 const COMMAND = /keelson ([^;,")]+)/g
@@ -84,32 +82,9 @@ function stopVm(run: Run, name: string): Promise<void> {
 }
 
 /** The advice applies only to a node that is off, so the administrator makes sure of that. */
-async function confirmOff(run: Run, node: string): Promise<void> {
+function confirmOff(run: Run, node: string): Promise<void> {
   run.faults.powerOff(node)
-  const fields = { node, why: 'its power was cut' }
-
-  // Only an administrator who was warned has consented to the loss.
-  const offline = readStatus(run.world)?.findings.find(({ reason }) => reason === 'HostOffline')
-  if (!NAMES_LOSS.test(offline?.effect ?? '')) return send(run, 'ConfirmNodeOff', fields)
-
-  const state = run.world.state()!
-  const announced = volumesAtRiskOn(state, node).map((name) =>
-    contentUidOf(state.volumes.get(name)!),
-  )
-
-  const refusal = await run.admin.send('ConfirmNodeOff', fields)
-  for (const uid of refusal ? [] : announced) giveUpUnreplicatedWrites(run, uid, node)
-}
-
-/** Healing may now rebuild the node's replica, without the writes that reached no peer. */
-function giveUpUnreplicatedWrites({ world }: Run, uid: string, node: string): void {
-  const history = world.journal.find(uid)
-  if (!history) return
-
-  const peers = copiesOf(history, world.hosts).filter((copy) => copy.node !== node)
-  for (const offset of history.acknowledged) {
-    if (!peers.some(({ content }) => content.has(offset))) history.acknowledged.delete(offset)
-  }
+  return send(run, 'ConfirmNodeOff', { node, why: 'its power was cut' })
 }
 
 async function deleteIfDestroyed(run: Run, node: string): Promise<void> {

@@ -1,5 +1,6 @@
 /** What works, according to the simulated kernels and guests. */
 import { contentUidOf, isDiskful, storageNameOf, type Volume } from '@keelson/shared/model'
+import { nodesWithAllWrites } from '../copies.ts'
 import { findDevice, volumesOn } from '../devices.ts'
 import type { SimulatedHost } from '../host.ts'
 import type { Run } from '../overlapping/run.ts'
@@ -11,6 +12,10 @@ export function isUnavailable({ world }: Run, volume: Volume): boolean {
   return !world.hosts.some((host) => {
     const resource = host.replicated.list().find((one) => one.uid === uid)
     if (resource?.disk === 'UpToDate' && resource.quorum !== false) return true
+
+    // A replica without quorum can be granted a sole copy, if the coordinator reaches its node.
+    const mayGetGrant = resource && host.isConnected()
+    if (mayGetGrant && nodesWithAllWrites(world, volume).includes(host.name)) return true
 
     // After a cluster restore, the device of this name may belong to a volume without a record.
     const device = findDevice(host, storageNameOf(volume))

@@ -1,0 +1,53 @@
+/**
+ * Decides whether a volume may wait for a broken node. It asks the disks and the kernels. Of the
+ * record it reads only the members, the sole copies and the retired nodes, as the API shows them.
+ */
+import { contentUidOf, isDiskful, type Volume } from '@keelson/shared/model'
+import { committedVolume } from './committed.ts'
+import { nodesWithAllWrites } from './copies.ts'
+import type { World } from './world.ts'
+
+/** Whether the node has data of the volume, and no replica that stays elsewhere has every write. */
+export function hasOnlyCopy(world: World, volume: Volume, node: string): boolean {
+  return holdsData(volume, node) && completeReplicas(world, volume, node).length === 0
+}
+
+/** Whether the record leaves open that the node's disk has a write that the others lack. */
+export function mayHaveOnlyCopy(world: World, volume: Volume, node: string): boolean {
+  const record = committedVolume(world.disk, contentUidOf(volume))
+  if (!record || !holdsData(record, node)) return false
+
+  const { retiredNodes = [], soleCopies = [] } = record.status
+  if (soleCopies.some((grant) => grant.node === node && !grant.remote)) return true
+
+  // A writer's own disk has whatever it acknowledged, so no doubt remains.
+  const complete = completeReplicas(world, volume, node)
+  if (complete.some((other) => isPrimary(world, volume, other))) return false
+
+  // A diskless writer may have reached only this node. A write on two disks may be on this one
+  // and on a retired one, which no longer connects.
+  return soleCopies.some(({ remote }) => remote) || retiredNodes.some((other) => other !== node)
+}
+
+/** Whether the node could write without its peers, so that only fencing proves it has stopped. */
+export function needsFencing({ disk, drbd }: World, volume: Volume, node: string): boolean {
+  const { soleCopies = [] } = committedVolume(disk, contentUidOf(volume))?.status ?? {}
+  return drbd === 8 || soleCopies.some((grant) => grant.node === node)
+}
+
+function holdsData({ status }: Volume, node: string): boolean {
+  const hasReplica = status.replicas.some((one) => one.node === node && isDiskful(one))
+  return hasReplica || (status.retiredNodes ?? []).includes(node)
+}
+
+function completeReplicas(world: World, volume: Volume, without: string): string[] {
+  const stays = (node: string): boolean =>
+    volume.status.replicas.some((one) => one.node === node && one.phase !== 'Deleting')
+
+  return nodesWithAllWrites(world, volume).filter((node) => node !== without && stays(node))
+}
+
+function isPrimary({ hosts }: World, volume: Volume, node: string): boolean {
+  const resources = hosts.find(({ name }) => name === node)?.replicated.list() ?? []
+  return resources.some(({ role, uid }) => uid === contentUidOf(volume) && role === 'Primary')
+}
