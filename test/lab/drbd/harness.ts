@@ -29,6 +29,7 @@ export async function createLabHarness(
     maxPolls: 400,
     pause: () => delay(200),
     now: Date.now,
+    dropPackets: () => lab.cut('n1', 'n2'),
     async setNetwork(connected) {
       if (connected) lab.heal('n1', 'n2')
       else lab.cut('n1', 'n2')
@@ -47,6 +48,9 @@ export async function openReplicationHost(
 ): Promise<ReplicationNode & { close(): Promise<void> }> {
   const shells = await openShells(guest)
   await shells.ok('modprobe loop')
+
+  // DRBD calls the placeholder address of a refused peer, which must not leave the node.
+  await shells.ok('ip route replace blackhole 203.0.113.0/24')
 
   const base = await mkdtemp(join(tmpdir(), `keelson-drbd-${guest.name}-`))
   const stateDirectory = join(base, 'drbd')
@@ -80,6 +84,16 @@ export async function openReplicationHost(
       const place = `seek=${offsetBytes} oflag=seek_bytes conv=notrunc,fsync status=none`
       await shells.ok(`printf %s '${text}' | dd of=${kernelDevice} ${place}`)
     },
+    async beginWrite({ kernelDevice }, offsetBytes, text) {
+      // Direct I/O, so that nothing retries a failed write, and no read precedes it.
+      const block = 'bs=4096 iflag=fullblock oflag=direct,seek_bytes conv=sync,notrunc status=none'
+      await shells.ok(`printf %s '${text}' | dd of=${kernelDevice} seek=${offsetBytes} ${block}`)
+    },
+    readDisk: (path, offsetBytes, lengthBytes) =>
+      shells.ok(
+        `dd if=${path} bs=4096 skip=${offsetBytes} count=1 iflag=direct,skip_bytes status=none |
+           head -c ${lengthBytes}`,
+      ),
     read({ kernelDevice }, offsetBytes, lengthBytes) {
       const place = `skip=${offsetBytes} count=${lengthBytes} iflag=skip_bytes,count_bytes`
       return shells.ok(`dd if=${kernelDevice} ${place} status=none`)
@@ -93,6 +107,7 @@ export async function openReplicationHost(
 
       // Whatever a failed test left behind must not reach the next one. A host whose data the other
       // one needs goes second.
+      await shells.sh('drbdsetup resource-options data --quorum=off; drbdsetup resume-io 1000')
       await shells.ok(
         'pkill -x sleep; until drbdsetup down data; do sleep 0.2; done; losetup -D; rm -f /run/disk.*',
       )

@@ -1,18 +1,22 @@
 /** Brings a DRBD resource up, reconfigures it and takes it down. */
 import { KeelsonError } from '@keelson/shared/errors'
-import { isLinked } from '@keelson/shared/model'
+import { isLinked, isRefusedPeer, sameData } from '@keelson/shared/model'
 import { ensureDeviceLink, removeLinkTo } from '../pools/index.ts'
 import { adjustResource } from './adjust.ts'
 import { repairConfigLinks } from './config-links.ts'
-import { type DrbdContext, type ResourceContext, renderDesiredConfig } from './context.ts'
+import { type DrbdContext, drbdadm, type ResourceContext, renderDesiredConfig } from './context.ts'
 import { checkMetadata, isAttached, relocateMetadata } from './create-metadata.ts'
 import { limitDiscards } from './discards.ts'
 import type { ResourceConfig } from './driver.ts'
+import { failIo } from './force-demotion.ts'
 import { requireClosed, rethrowWithHolders } from './in-use.ts'
-import { isIsolatedPrimary } from './plan-role.ts'
+import { catchUp } from './kernel/index.ts'
+import { findPeer, hasDropped } from './plan.ts'
+import { canFailIo, isIsolatedPrimary } from './plan-role.ts'
 import { checkPort } from './port.ts'
-import type { ResourceRecord } from './records.ts'
-import { hashResourceConfig, peersToConnect, withoutTwoPrimaries } from './render.ts'
+import { quorumSettingOf } from './quorum-setting.ts'
+import { peerRecordsOf, peersToCutOff, type ResourceRecord } from './records.ts'
+import { hashResourceConfig, withoutTwoPrimaries } from './render.ts'
 
 /** How long a returning node waits for its peers, which may also be down. */
 const PEER_WAIT_MS = 15_000
@@ -31,9 +35,8 @@ async function prepareDiskAndPort(resource: ResourceContext, isPlainUp: boolean)
     if (!isPlainUp && !isAttached(resource)) await checkMetadata(resource)
   }
 
-  // Only a resource that is down can have its port tested. A parked replica, which stays down while
-  // another replica replaces it, needs no port.
-  if (kernel() === undefined && !config.replication.parked) await checkPort(config)
+  // Only a resource that is down can have its port tested.
+  if (kernel() === undefined) await checkPort(config)
 
   // On thin storage, cap the discard size, so that a resync does not allocate the whole volume.
   if (config.disk !== undefined && config.discardsZeros) await limitDiscards(config.disk)
@@ -44,13 +47,14 @@ async function prepareDiskAndPort(resource: ResourceContext, isPlainUp: boolean)
  * never decreases, because a device must not shrink.
  */
 function recordAppliedConfig(resource: ResourceContext, configHash: string): Promise<void> {
-  const { config, record } = resource
+  const { config, context, record } = resource
   const { twoPrimariesUntil = 0 } = config.replication
   return resource.remember({
     configHash,
     minor: config.minor,
     sizeBytes: Math.max(config.sizeBytes, record().sizeBytes),
-    peers: config.replication.peers.map(({ node, nodeId }) => ({ node, nodeId })),
+    peers: peerRecordsOf(config),
+    quorum: quorumSettingOf(config.replication, context.profile),
     twoPrimariesUntil,
   })
 }
@@ -77,6 +81,16 @@ export async function configureResource(resource: ResourceContext): Promise<void
   const hasUserOptions = Object.keys(config.replication.options).length > 0
   if (hasUserOptions && text !== previousText) await files.check(config.name, text, signal)
 
+  // After a crash from here on, the kernel may have either set of peers, or either quorum setting.
+  const hasPeers = record().configHash !== '' && sameData(record().peers, peerRecordsOf(config))
+  const hasQuorumSetting = record().quorum === quorumSettingOf(config.replication, context.profile)
+  if (!hasPeers && record().configHash !== '') await resource.remember({ configHash: '' })
+
+  if (!hasQuorumSetting && record().quorum !== undefined) {
+    await resource.remember({ quorum: undefined })
+  }
+
+  await disconnectMovedPeers(resource, removedPeers)
   if (removedPeers.length > 0) await removeFormerPeers(resource, removedPeers)
 
   // On DRBD 8.4, removing a peer overwrites the file, so even an unchanged text is written again.
@@ -93,6 +107,10 @@ export async function configureResource(resource: ResourceContext): Promise<void
 
   await repairConfigLinks(files, config)
   await resource.settle((state) => state?.device !== undefined)
+
+  // The record must not vouch for a state from before the change. A new resource has none.
+  const hasChanged = !hasPeers || !hasQuorumSetting
+  if (hasChanged && !isPlainUp) await catchUp(context.watch, config.name, signal)
 
   // The volume may have failed over while this node was down. Let the peers connect and reveal that
   // before this node is promoted.
@@ -113,7 +131,7 @@ export async function awaitPeers({
   kernel,
   signal,
 }: ResourceContext): Promise<void> {
-  const peerCount = peersToConnect(config).length
+  const peerCount = config.replication.peers.filter((peer) => !isRefusedPeer(peer)).length
   const areAllConnected = (): boolean => (kernel()?.peers.filter(isLinked).length ?? 0) >= peerCount
   await context.watch.until(areAllConnected, PEER_WAIT_MS, signal)
 }
@@ -127,7 +145,7 @@ async function throwIfMetadataLost(resource: ResourceContext): Promise<void> {
   if (isAttached(resource)) return
 
   await checkMetadata(resource).catch(async (error) => {
-    // The failed `up` left a diskless resource, which its peers could mistake for a tiebreaker.
+    // The failed `up` left a diskless resource, which its peers could mistake for a client.
     if (kernel() !== undefined) await context.tools.setup(['down', config.name])
     throw error
   })
@@ -141,6 +159,30 @@ function formerPeers(record: ResourceRecord, config: ResourceConfig): FormerPeer
   return record.peers.filter(
     (old) => !peers.some((peer) => peer.node === old.node && peer.nodeId === old.nodeId),
   )
+}
+
+/**
+ * Drops each connection that gets a new address, as that of a refused peer does. `adjust` would do
+ * so gracefully, which DRBD refuses if it costs a primary its quorum. And if the peer has just
+ * connected as Primary, a graceful disconnect would mark this node's data as Outdated.
+ */
+async function disconnectMovedPeers(
+  resource: ResourceContext,
+  removedPeers: FormerPeers,
+): Promise<void> {
+  const { config, context, kernel, record, signal } = resource
+  const movedPeers = peersToCutOff(record(), config).filter((peer) => !removedPeers.includes(peer))
+
+  for (const { nodeId } of movedPeers) {
+    if (hasDropped(kernel(), nodeId)) continue
+
+    if (context.profile.kind === 'Full') {
+      const args = ['disconnect', config.name, String(nodeId), '--force=yes']
+      await context.tools.setup(args, { signal })
+    } else {
+      await drbdadm(resource, 'disconnect', '--force')
+    }
+  }
 }
 
 /**
@@ -162,9 +204,16 @@ async function removeDrbd9Peers(
 
   for (const { nodeId } of removedPeers) {
     const id = String(nodeId)
-    const isInKernel = kernel()?.peers.some((peer) => peer.nodeId === nodeId)
-    if (isInKernel) {
-      await tools.setup(['disconnect', config.name, id], { signal })
+    const peer = findPeer(kernel(), nodeId)
+    if (peer) {
+      const disconnect = (...flags: string[]): Promise<string> =>
+        tools.setup(['disconnect', config.name, id, ...flags], { signal })
+
+      // A graceful disconnect outdates the peer, but DRBD refuses one that costs a primary its
+      // quorum. A former peer must not count as a copy, so that primary has to freeze.
+      if (isLinked(peer)) await disconnect().catch(() => disconnect('--force=yes'))
+      else await disconnect('--force=yes')
+
       await tools.setup(['del-peer', config.name, id], { signal })
     }
 
@@ -225,8 +274,7 @@ export async function takeDown(resource: ResourceContext): Promise<void> {
 
   await removeLink(context, resource.record())
 
-  // A "parked" replica stays down while another replica replaces it. Clear the hash of its applied
-  // configuration, because it no longer runs with any.
+  // A retired (`parked`) replica stays down, so it no longer runs with any configuration.
   const configHash = config.replication.parked ? '' : resource.record().configHash
   await resource.remember({ configHash })
 }
@@ -283,15 +331,13 @@ async function releaseDevice(
   record: ResourceRecord,
   signal: AbortSignal | undefined,
 ): Promise<void> {
-  const { profile, tools, watch } = context
+  const { profile, watch } = context
   const kernel = watch.find(record.name)
   if (kernel === undefined) return
 
   // A primary without quorum or data suspends writes, so the writer could never close the device. A
   // forced demotion fails those writes.
-  if (profile.canForceSecondary && isIsolatedPrimary(kernel)) {
-    await tools.setup(['secondary', record.name, '--force=yes'], { signal })
-  }
+  if (canFailIo(profile) && isIsolatedPrimary(kernel)) await failIo(context, record, signal)
 
   // A Secondary can still be open after an earlier forced demotion (`forcesIoFailures`).
   if (kernel.role === 'Primary' || kernel.forcesIoFailures) await requireClosed(context, record)
@@ -317,5 +363,8 @@ export async function expireDualPrimary(
   const text = withoutTwoPrimaries(previousText)
   await files.write(record.name, text)
   await adjustResource(context, record.name)
-  await records.save({ ...record, configHash: hashResourceConfig(text), twoPrimariesUntil: 0 })
+
+  // An empty hash stays, because the file may have other peers than the record.
+  const configHash = record.configHash && hashResourceConfig(text, context.profile)
+  await records.save({ ...record, configHash, twoPrimariesUntil: 0 })
 }

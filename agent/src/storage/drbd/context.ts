@@ -143,9 +143,19 @@ export function renderDesiredConfig(context: DrbdContext, config: ResourceConfig
   if (cached && sameData(cached.of, inputs)) return cached
 
   const text = renderResource(...inputs)
-  const rendered = { text, hash: hashResourceConfig(text), of: inputs }
+  const rendered = { text, hash: hashResourceConfig(text, profile), of: inputs }
   lastRendered.set(config.replication, rendered)
   return rendered
+}
+
+/** Runs a drbdadm command on the resource. `options` are passed through to drbdsetup. */
+export function drbdadm(
+  { context, config, signal }: ResourceContext,
+  command: string,
+  ...options: string[]
+): Promise<string> {
+  const args = options.length === 0 ? [command] : ['--', ...options, command]
+  return context.tools.adm(context.files.pathOf(config.name), [...args, config.name], { signal })
 }
 
 /** The key of a resource's step in the `RetryTracker`. */

@@ -10,6 +10,7 @@ import {
   type Timer,
 } from '@keelson/shared/runtime'
 import { createFreezingRunner, syncFilesystems } from '../pools/index.ts'
+import { isConfigured } from './applied-config.ts'
 import { createBringUp } from './bring-up.ts'
 import { createConfigFiles, writeHostInclude } from './config-files.ts'
 import { repairConfigLinks } from './config-links.ts'
@@ -181,6 +182,9 @@ function assembleDriver(
       if (whyUnsupported(profile, config) !== undefined) return whyUnsupported(profile, config)
       return watch.isComplete() ? planNextStep(context, config)?.text : undefined
     },
+    isConfigured: (desired) =>
+      watch.isComplete() &&
+      isConfigured(desired, profile, records.get(desired.uid), watch.find(desired.name)),
     async ensureResource(config, call = {}) {
       requireDrbdSupport(profile, config)
 

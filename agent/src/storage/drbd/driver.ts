@@ -32,6 +32,9 @@ export interface ResourceConfig {
   readonly replication: DesiredReplication
 }
 
+/** The part of a desired state that says with whom a resource replicates. */
+export type ResourceMembership = Pick<ResourceConfig, 'uid' | 'name' | 'port' | 'replication'>
+
 /** The observed state of one replicated device on this node. */
 export interface ResourceState extends ReplicationState {
   readonly uid: string
@@ -50,6 +53,10 @@ export interface ResourceState extends ReplicationState {
   readonly needsHandshake?: boolean
   /** The node has not written to a complete disk of its own since it last depended on a resync. */
   readonly lacksOwnData?: boolean
+  /** The disks per write that the kernel was last given. Absent for none, or while unknown. */
+  readonly copies?: number
+  /** The agent may have promoted the resource for a step of its own. No one else may use it. */
+  readonly isPreparing?: boolean
 }
 
 /** The features of the installed DRBD module and tools. */
@@ -79,7 +86,7 @@ export interface ReplicationDriver {
 
   /**
    * Resources by volume UID; undefined until the kernel has reported its full state. Includes
-   * resources that are down (parked, or not brought up since boot), with the disk `Unconfigured`
+   * resources that are down (retired, or not brought up since boot), with the disk `Unconfigured`
    * and no peers.
    */
   list(): ReadonlyMap<string, ResourceState> | undefined
@@ -92,6 +99,12 @@ export interface ReplicationDriver {
    * connected to n2"; undefined when there is nothing to do. Pure: compares with `list()`.
    */
   pendingChange(config: ResourceConfig): string | undefined
+
+  /**
+   * Whether the kernel had these peers, addresses and `copies` before `list()` got its state, and
+   * enforces them; or whether the resource is down. Pure, and false while `list()` is undefined.
+   */
+  isConfigured(desired: ResourceMembership): boolean
 
   /**
    * Reconciles metadata, configuration, connections, initial sync, role and size as far as

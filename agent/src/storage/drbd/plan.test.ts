@@ -14,6 +14,7 @@ const RECORD: ResourceRecord = {
   sizeBytes: SIZE,
   peers: [{ node: 'n2', nodeId: 1 }],
   configHash: 'wanted',
+  quorum: 0,
   hasMetadata: true,
   wasUpToDate: true,
   verifyToken: '',

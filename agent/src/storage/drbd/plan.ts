@@ -17,8 +17,8 @@ import {
   needsForcedDemotion,
   overridesQuorum,
 } from './plan-role.ts'
+import { hasEnoughDisks, isFrozenByFencing, QUORUM_OFF, quorumSettingOf } from './quorum-setting.ts'
 import type { ResourceRecord } from './records.ts'
-import { peersToConnect } from './render.ts'
 import { findResend, findUnconfirmedTargets } from './skipped-writes.ts'
 import {
   awaitsSyncSource,
@@ -31,6 +31,8 @@ import type { DrbdProfile } from './versions.ts'
 /** The possible steps. `ensureResource` runs each at most once per call. */
 export type StepName =
   | 'takeDown'
+  | 'endPreparation'
+  | 'setQuorum'
   | 'makeMetadata'
   | 'configure'
   | 'attach'
@@ -79,11 +81,19 @@ export interface ResourcePlanInput {
  * none is needed or possible now. The candidates are tried in order of priority.
  */
 export function planResourceStep(input: ResourcePlanInput): PendingResourceStep | undefined {
-  const { config, kernel } = input
-  // A parked replica keeps its data, but stays down while another replica replaces it.
+  const { config, kernel, record } = input
+  // A retired (`parked`) replica keeps its data, but stays down.
   if (config.replication.parked) {
-    return kernel && { step: 'takeDown', text: 'is parked, but still up' }
+    return kernel && { step: 'takeDown', text: 'is retired, but still up' }
   }
+
+  if (record?.isPreparing) return { step: 'endPreparation', text: 'was promoted by the agent' }
+
+  // A forced demotion goes first: with quorum off, the frozen writes would be acknowledged. The
+  // quorum setting is next, because other steps wait for those writes, or DRBD refuses them.
+  const demotion = needsForcedDemotion(input) ? planDemotion(input) : undefined
+  const urgentStep = demotion ?? planQuorum(input)
+  if (urgentStep) return urgentStep
 
   // Dual-primary mode has expired, but both nodes are still Primary, so one must step down first.
   // If this node should be Secondary, it is demoted. Otherwise it gives up (yields) the Primary
@@ -93,11 +103,7 @@ export function planResourceStep(input: ResourcePlanInput): PendingResourceStep 
   // The new configuration would disconnect a peer that is still writing, so do not apply it yet.
   if (dropsWriter(input)) return planDemotion(input)
 
-  // A forced demotion goes first: reconfiguring waits for pending I/O, which a primary without
-  // quorum never completes.
-  const demotion = needsForcedDemotion(input) ? planDemotion(input) : undefined
   return (
-    demotion ??
     planDetach(input) ??
     planSetup(input) ??
     planRecordUpdate(input) ??
@@ -114,6 +120,24 @@ export function planResourceStep(input: ResourcePlanInput): PendingResourceStep 
     planResyncPause(input) ??
     planVerify(input)
   )
+}
+
+/** Plans a change of the quorum setting. A resource that is down gets it when it comes up. */
+function planQuorum({
+  config,
+  kernel,
+  profile,
+  record,
+}: ResourcePlanInput): PendingResourceStep | undefined {
+  if (record === undefined || kernel?.device === undefined) return undefined
+
+  const setting = quorumSettingOf(config.replication, profile)
+  if (record.quorum !== setting) return { step: 'setQuorum', text: 'has another quorum setting' }
+
+  const mayResume = setting === QUORUM_OFF && kernel.device.disk === 'UpToDate'
+  if (mayResume && isFrozenByFencing(kernel)) return { step: 'setQuorum', text: 'is still frozen' }
+
+  return undefined
 }
 
 /**
@@ -322,7 +346,7 @@ export function hasDropped(kernel: KernelResource | undefined, nodeId: number): 
  */
 function planConnections(input: ResourcePlanInput): PendingResourceStep | undefined {
   const { config, record, kernel, isDue } = input
-  const desiredPeers = peersToConnect(config)
+  const desiredPeers = config.replication.peers
   const peers = kernel?.peers ?? []
   if (desiredPeers.length === 0) {
     const hasActivePeer = peers.some((peer) => peer.connection !== 'StandAlone')
@@ -477,7 +501,7 @@ function planResize({ config, kernel, isDue }: ResourcePlanInput): PendingResour
  * undefined otherwise, or while an earlier attempt is in backoff (`isDue` is false).
  */
 function planPromotion(input: ResourcePlanInput): PendingResourceStep | undefined {
-  const { config, kernel, twoPrimaries: isDualPrimaryAllowed, isDue } = input
+  const { config, kernel, profile, twoPrimaries: isDualPrimaryAllowed, isDue } = input
   if (!config.replication.primary || kernel?.role !== 'Secondary') return undefined
   // A peer that is Inconsistent without a resync could miss writes, so it is reconnected first.
   if (findDisputedPeer(kernel)) return undefined
@@ -493,7 +517,12 @@ function planPromotion(input: ResourcePlanInput): PendingResourceStep | undefine
 
   // In dual-primary mode, a node with no connected peer cannot know that its data is current.
   const mayBeStale = isDualPrimaryAllowed && !peers.some(isLinked)
-  const lacksQuorum = device?.quorum === false && !overridesQuorum(input)
+
+  // DRBD 8.4 has no quorum, and would promote beside a peer that it knows to be behind.
+  const hasQuorum =
+    device?.quorum ?? hasEnoughDisks(kernel, quorumSettingOf(config.replication, profile))
+
+  const lacksQuorum = !hasQuorum && !overridesQuorum(input)
   if (!reachesUsableData || isBlockedByPrimary || mayBeStale || lacksQuorum || !isDue('promote')) {
     return undefined
   }

@@ -7,6 +7,16 @@ import { mkdir, readdir, readFile, unlink } from 'node:fs/promises'
 import { join } from 'node:path'
 import { KeelsonError } from '@keelson/shared/errors'
 import { syncDirectory, writeFileDurably } from '@keelson/shared/exec'
+import type { ResourceMembership } from './driver.ts'
+import type { QuorumSetting } from './quorum-setting.ts'
+
+/** A peer in the applied configuration. */
+export interface PeerRecord {
+  readonly node: string
+  readonly nodeId: number
+  /** The addresses and ports of both ends of the connection. Records of 0.5.0 lack it. */
+  readonly path?: string
+}
 
 /** The persisted state of one DRBD resource. */
 export interface ResourceRecord {
@@ -16,9 +26,13 @@ export interface ResourceRecord {
   readonly minor: number
   readonly sizeBytes: number
   /** The peers in the applied configuration. */
-  readonly peers: readonly { readonly node: string; readonly nodeId: number }[]
-  /** Fingerprint of the applied configuration; empty before the first. */
+  readonly peers: readonly PeerRecord[]
+  /** Fingerprint of the applied configuration; empty before the first, and while peers change. */
   readonly configHash: string
+  /** The quorum setting that the kernel was last given; unset while that is unknown. */
+  readonly quorum?: QuorumSetting | undefined
+  /** The agent may have promoted the resource for a step of its own, and must demote it again. */
+  readonly isPreparing?: boolean
   /** Metadata was created on the backing device. From then on, missing metadata is data loss. */
   readonly hasMetadata: boolean
   /** How the metadata was last written from scratch; unset if it is older than this record. */
@@ -44,6 +58,29 @@ export interface ResourceRecord {
   readonly wasShared?: boolean
   /** The token of the last request to promote without quorum that was carried out. */
   readonly quorumOverride?: string | undefined
+}
+
+/** The peers to record once a desired state is applied. */
+export function peerRecordsOf({ port, replication }: ResourceMembership): readonly PeerRecord[] {
+  return replication.peers.map((peer) => ({
+    node: peer.node,
+    nodeId: peer.nodeId,
+    path: `${replication.address} ${port} ${peer.address} ${peer.port}`,
+  }))
+}
+
+/** The recorded peers whose connection a desired state ends: by removal, or by a new address. */
+export function peersToCutOff(
+  record: ResourceRecord | undefined,
+  desired: ResourceMembership,
+): readonly PeerRecord[] {
+  const desiredPeers = peerRecordsOf(desired)
+  const stays = ({ node, nodeId, path }: PeerRecord): boolean =>
+    desiredPeers.some(
+      (peer) => peer.node === node && peer.nodeId === nodeId && peer.path === (path ?? peer.path),
+    )
+
+  return record?.peers.filter((peer) => !stays(peer)) ?? []
 }
 
 /** This node's resource records. */

@@ -86,7 +86,7 @@ async function recover(
 ): Promise<void> {
   const { reconnecting, watch } = context
 
-  // Watch only the peers that the kernel lists: two diskless nodes never connect to each other.
+  // Watch only the peers that the kernel lists.
   const peers = record.peers.filter(({ nodeId }) => findPeer(watch.find(record.name), nodeId))
   const isAnyPeerDropped = (): boolean =>
     peers.some(({ nodeId }) => hasDropped(watch.find(record.name), nodeId))

@@ -4,11 +4,12 @@
  */
 
 import { createHash } from 'node:crypto'
-import type { DesiredPeer } from '@keelson/shared/model'
+import { type DesiredPeer, isRefusedPeer } from '@keelson/shared/model'
 import { QUORUM_PING_SECONDS } from '@keelson/shared/node-items'
 import { pairSecret } from '@keelson/shared/pki'
 import type { ResourceConfig } from './driver.ts'
 import { groupOptionsBySection, OPTION_SECTIONS, type OptionSection } from './options.ts'
+import { QUORUM_OFF, type QuorumSetting, quorumOptions, quorumSettingOf } from './quorum-setting.ts'
 import { resyncOptions } from './resync-rate.ts'
 import type { DrbdProfile } from './versions.ts'
 
@@ -35,6 +36,9 @@ const PLACEHOLDER_PEER: DesiredPeer = {
   role: 'Diskful',
 }
 
+/** A `fence-peer` handler from the host's own DRBD configuration could let a frozen primary go on. */
+const KEEP_IO_FROZEN: readonly string[] = ['  handlers {', '    fence-peer "exit 1";', '  }']
+
 /** Renders one resource file. Throws INVALID_ARGUMENT for malformed or reserved options. */
 export function renderResource(config: ResourceConfig, context: RenderContext): string {
   const sections = optionsOf(config, context)
@@ -44,12 +48,15 @@ export function renderResource(config: ResourceConfig, context: RenderContext): 
   // The DRBD 8.4 tools reject a resource without a second node, so add an unreachable dummy.
   const renderedPeers = isDrbd9 || peers.length > 0 ? peers : [PLACEHOLDER_PEER]
 
-  // In any other order, DRBD 9.3 can skip a sync target for the writes of a diskless primary.
-  const connectionPeers = isDrbd9 ? disklessFirst(peersToConnect(config)) : []
+  // Diskless nodes connect to each other too: after 9.3.3, a second diskless primary would stay
+  // suspended otherwise. In any other order, DRBD 9.3 can skip a sync target for the writes of a
+  // diskless primary.
+  const connectionPeers = isDrbd9 ? disklessFirst(peers) : []
 
   const lines = [
     `resource ${quote(config.name)} {`,
     ...OPTION_SECTIONS.flatMap((section) => renderSection(section, sections[section])),
+    ...(isDrbd9 ? [] : KEEP_IO_FROZEN),
     ...renderHost(context, localSection(config, context)),
     ...renderedPeers.flatMap((peer) => renderHost(context, peerSection(peer, context))),
     ...connectionPeers.flatMap((peer) => renderConnection(config, peer, context)),
@@ -59,19 +66,28 @@ export function renderResource(config: ResourceConfig, context: RenderContext): 
   return `${lines.join('\n')}\n`
 }
 
-/** Fingerprint of a rendered configuration. */
-export function hashResourceConfig(text: string): string {
-  return createHash('sha256').update(text).digest('hex').slice(0, 16)
+/** Fingerprint of a rendered configuration, without the quorum setting, which has its own step. */
+export function hashResourceConfig(text: string, profile: DrbdProfile): string {
+  const hashed = withQuorumSetting(text, QUORUM_OFF, profile)
+  return createHash('sha256').update(hashed).digest('hex').slice(0, 16)
+}
+
+/** The same configuration with another quorum setting. */
+export function withQuorumSetting(
+  text: string,
+  setting: QuorumSetting,
+  profile: DrbdProfile,
+): string {
+  const options = quorumOptions(setting, profile)
+
+  // The options are adjacent. A file that 0.5.0 wrote has only `quorum`.
+  const lines = new RegExp(`^(    (${Object.keys(options).join('|')}) .*;\n)+`, 'm')
+  return text.replace(lines, `${renderOptions(options).join('\n')}\n`)
 }
 
 /** The same configuration with dual-primary mode turned off. */
 export function withoutTwoPrimaries(text: string): string {
   return text.replace('allow-two-primaries yes;', 'allow-two-primaries no;')
-}
-
-/** The peers that this node connects to: two diskless nodes need no connection. */
-export function peersToConnect(config: ResourceConfig): readonly DesiredPeer[] {
-  return sortedPeers(config).filter((peer) => config.disk !== undefined || peer.role === 'Diskful')
 }
 
 /**
@@ -119,24 +135,21 @@ function optionsOf(config: ResourceConfig, context: RenderContext): Record<Optio
   const resync = resyncOptions(context.linkSpeedMbps)
   const outagePolicy = replication.onNoQuorum === 'SuspendIO' ? 'suspend-io' : 'io-error'
   const isDrbd9 = context.profile.kind === 'Full'
-  const drbd9Options = {
-    'auto-promote': 'no',
-    quorum: replication.quorum ? 'majority' : 'off',
-    'on-no-quorum': outagePolicy,
-  }
+  const quorum = quorumOptions(quorumSettingOf(replication, context.profile), context.profile)
+  const drbd9Options = { 'auto-promote': 'no', 'on-no-quorum': outagePolicy, ...quorum }
 
   return {
     options: {
       'on-no-data-accessible': outagePolicy,
       // After a failover, let DRBD itself demote the old primary when it sees newer data.
-      ...(replication.quorum && context.profile.canForceSecondary && DEMOTE_STALE_PRIMARY),
+      ...(context.profile.canForceSecondary && DEMOTE_STALE_PRIMARY),
       ...userOptions.options,
       ...(isDrbd9 ? drbd9Options : {}),
     },
     net: {
       'verify-alg': 'crc32c',
       // The VM failover delay assumes that a partitioned node detects its lost peers this quickly.
-      ...(replication.quorum && { 'ping-int': String(QUORUM_PING_SECONDS) }),
+      'ping-int': String(QUORUM_PING_SECONDS),
       ...resync.net,
       ...userOptions.net,
       protocol: replication.protocol,
@@ -153,6 +166,7 @@ function optionsOf(config: ResourceConfig, context: RenderContext): Record<Optio
       ...BUSY_RESYNC_RATE,
       ...resync.disk,
       ...userOptions.disk,
+      ...(isDrbd9 ? {} : quorum),
       ...(context.profile.hasResyncReplicationOption && REPLICATE_DURING_RESYNC),
       size: `${config.sizeBytes / 1024}k`,
     },
@@ -166,7 +180,11 @@ function optionsOf(config: ResourceConfig, context: RenderContext): Record<Optio
  */
 function secretOf(config: ResourceConfig, profile: DrbdProfile): string {
   const { secret, peers } = config.replication
-  return profile.kind === 'Full' ? secret : pairSecret(config.uid, secret, [config, ...peers])
+  if (profile.kind === 'Full') return secret
+
+  // A placeholder address alone would not keep a refused peer from calling in.
+  const acceptedPeers = peers.filter((peer) => !isRefusedPeer(peer))
+  return pairSecret(config.uid, secret, [config, ...acceptedPeers])
 }
 
 /** The contents of an `on <host>` section. */
@@ -233,8 +251,13 @@ function renderConnection(
 }
 
 function renderSection(section: OptionSection, options: Options): string[] {
-  const lines = Object.entries(options).map(([name, value]) => `    ${name} ${value};`)
-  return [`  ${section} {`, ...lines.sort(), '  }']
+  return [`  ${section} {`, ...renderOptions(options), '  }']
+}
+
+function renderOptions(options: Options): string[] {
+  return Object.entries(options)
+    .map(([name, value]) => `    ${name} ${value};`)
+    .sort()
 }
 
 function endpoint(address: string, port: number): string {

@@ -5,6 +5,7 @@ import type { DrbdContext } from './context.ts'
 import type { ResourceState } from './driver.ts'
 import type { KernelResource } from './kernel/index.ts'
 import { findPeer } from './plan.ts'
+import { copiesOf } from './quorum-setting.ts'
 import type { ResourceRecord } from './records.ts'
 import { findUnconfirmedTargets } from './skipped-writes.ts'
 
@@ -57,6 +58,7 @@ function stateOf(
 ): ResourceState {
   const { uid, name, minor, configHash, verifyToken } = record
   const device = kernel?.device
+  const copies = copiesOf(record.quorum)
   return {
     uid,
     name,
@@ -65,6 +67,8 @@ function stateOf(
     verifyToken,
     ...(record.needsHandshake && { needsHandshake: true }),
     ...(record.lacksOwnData && { lacksOwnData: true }),
+    ...(record.isPreparing && { isPreparing: true }),
+    ...(copies > 0 && { copies }),
     devicePath,
     kernelDevice: `/dev/drbd${minor}`,
     sizeBytes: device?.sizeBytes ?? record.sizeBytes,

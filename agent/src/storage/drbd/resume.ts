@@ -66,7 +66,7 @@ export function createIoResumer(
       if (!kernel || !isUserSuspended(kernel)) return false
 
       // Stay suspended while a snapshot needs it, or while quorum is lost: `resume-io` would then
-      // start a data generation that the majority does not have.
+      // start a data generation that no peer has, and on DRBD 8.4 acknowledge the frozen writes.
       if (isLeased(uid) || isIsolatedPrimary(kernel)) return true
 
       // DRBD 8.4 completes requests that were in flight at `suspend-io` only if it is resumed while

@@ -4,8 +4,9 @@ import { isLinked } from '@keelson/shared/model'
 import { ensureDeviceLink } from '../pools/index.ts'
 import { adjustResource } from './adjust.ts'
 import { configureResource, takeDown } from './configure.ts'
-import { type ResourceContext, stepRetryKey } from './context.ts'
+import { drbdadm, type ResourceContext, stepRetryKey } from './context.ts'
 import { makeMetadata } from './create-metadata.ts'
+import { failIo } from './force-demotion.ts'
 import { confirmFirstSync, isUnwritten, resolveDispute } from './handshake.ts'
 import { requireClosed, rethrowWithHolders } from './in-use.ts'
 import { resendSkippedWrites, setSyncPaused, startOnlineVerify } from './peer-steps.ts'
@@ -15,9 +16,22 @@ import {
   type ResourcePlanInput,
   type StepName,
 } from './plan.ts'
-import { acceptsOutdatedData, needsForcedDemotion, overridesQuorum } from './plan-role.ts'
+import {
+  acceptsOutdatedData,
+  needsForcedDemotion,
+  needsNewGeneration,
+  overridesQuorum,
+} from './plan-role.ts'
 import { checkPort } from './port.ts'
+import {
+  asTemporaryPrimary,
+  endPreparation,
+  makePrimary,
+  promoteInNewGeneration,
+} from './preparation.ts'
+import { copiesOf, quorumSettingOf } from './quorum-setting.ts'
 import { restartInitialSync } from './restart-sync.ts'
+import { setQuorum } from './set-quorum.ts'
 import { awaitsSyncSource } from './sync-source.ts'
 
 /** Longer than a peer takes to check a resync, and to start resending skipped writes. */
@@ -32,6 +46,9 @@ export const MAX_BACKOFF_IN_USE_MS = 15_000
 /** Every step by name. */
 export const STEPS: Readonly<Record<StepName, Step>> = {
   takeDown,
+  endPreparation,
+  setQuorum: (resource) =>
+    setQuorum(resource, quorumSettingOf(resource.config.replication, resource.context.profile)),
   makeMetadata,
   configure: configureResource,
   attach: (resource) => withBackoff(resource, 'attach', () => attach(resource)),
@@ -99,16 +116,6 @@ async function withBackoff(
   if (hadEffect) attempts.forget(key)
 }
 
-/** Runs a drbdadm command on the resource. `options` are passed through to drbdsetup. */
-function drbdadm(
-  { context, config, signal }: ResourceContext,
-  command: string,
-  ...options: string[]
-) {
-  const args = options.length === 0 ? [command] : ['--', ...options, command]
-  return context.tools.adm(context.files.pathOf(config.name), [...args, config.name], { signal })
-}
-
 /** Reattaches a detached disk by reapplying the configuration. Returns whether that worked. */
 async function attach(resource: ResourceContext): Promise<boolean> {
   await awaitSkippedWrites(resource)
@@ -155,10 +162,14 @@ async function detach(resource: ResourceContext): Promise<void> {
  */
 async function demote(resource: ResourceContext): Promise<void> {
   const { config, context, signal } = resource
-  if (needsForcedDemotion(planInputOf(resource))) {
+  const isForced = needsForcedDemotion(planInputOf(resource))
+  if (isForced) {
     context.warn(`forcing volume ${config.name} to Secondary: its pending I/O will fail`)
-    await context.tools.setup(['secondary', config.name, '--force=yes'], { signal })
-  } else {
+    await failIo(context, config, signal)
+  }
+
+  // DRBD 8.4 stays Primary until its user has closed the failing device.
+  if (!isForced || context.profile.kind !== 'Full') {
     await requireClosed(context, config)
     await drbdadm(resource, 'secondary').catch((error) => rethrowWithHolders(config, error))
   }
@@ -184,12 +195,12 @@ async function demoteIfClosed(resource: ResourceContext): Promise<boolean> {
 async function promote(resource: ResourceContext): Promise<boolean> {
   const input = planInputOf(resource)
   const force = acceptsOutdatedData(input) || overridesQuorum(input) ? ['--force'] : []
-  await drbdadm(resource, 'primary', ...force).catch((error) =>
-    rethrowWithHolders(resource.config, error),
-  )
-
   await linkDevice(resource)
-  return resource.settle((kernel) => kernel?.role === 'Primary')
+
+  if (needsNewGeneration(input)) await promoteInNewGeneration(resource, force)
+  else await makePrimary(resource, force)
+
+  return resource.kernel()?.role === 'Primary'
 }
 
 /** Points the volume's stable path to the DRBD device. */
@@ -250,9 +261,10 @@ async function firstSync(resource: ResourceContext): Promise<void> {
 
     const args = ['new-current-uuid', '--clear-bitmap', String(config.minor)]
     await context.tools.setup(args, { signal })
-  } else {
+  } else if (shouldBePrimary && copiesOf(resource.record().quorum) === 0) {
     await drbdadm(resource, 'primary', '--force')
-    if (!shouldBePrimary) await drbdadm(resource, 'secondary')
+  } else {
+    await asTemporaryPrimary(resource, ['--force'])
   }
 
   await resource.settle((kernel) => kernel?.device?.disk === 'UpToDate')
@@ -266,9 +278,7 @@ async function clearOutdated(resource: ResourceContext): Promise<boolean> {
   // A process that kept the device open through a forced demotion must not get to write again.
   await requireClosed(resource.context, resource.config)
 
-  await drbdadm(resource, 'primary', '--force')
-  await drbdadm(resource, 'secondary')
-
+  await asTemporaryPrimary(resource, ['--force'])
   return resource.settle(
     (kernel) => kernel?.role === 'Secondary' && kernel.device?.disk === 'UpToDate',
   )
@@ -289,19 +299,16 @@ async function resize(resource: ResourceContext): Promise<boolean> {
   // Leave the resize to the node with the lowest ID, so that only one node promotes itself.
   if (needsTemporaryPrimary && lowestNodeId !== config.nodeId) return false
 
-  if (needsTemporaryPrimary) await drbdadm(resource, 'primary')
+  // DRBD 8.4 keeps the size last agreed with a peer, even if that peer is gone, unless it gets
+  // `--assume-peer-has-space`.
+  const size = `--size=${config.sizeBytes / 1024}k`
+  const isSoleDrbd84Replica = diskfulPeers.length === 0 && context.profile.kind !== 'Full'
+  const flags = isSoleDrbd84Replica ? [size, '--assume-peer-has-space'] : [size]
+  const grow = (): Promise<string> =>
+    context.tools.setup(['resize', String(config.minor), ...flags], { signal })
 
-  try {
-    const size = `--size=${config.sizeBytes / 1024}k`
-    // DRBD 8.4 keeps the size last agreed with a peer, even if that peer is gone, unless it gets
-    // `--assume-peer-has-space`.
-    const isDrbd84 = context.profile.kind !== 'Full'
-    const isSoleDrbd84Replica = diskfulPeers.length === 0 && isDrbd84
-    const flags = isSoleDrbd84Replica ? [size, '--assume-peer-has-space'] : [size]
-    await context.tools.setup(['resize', String(config.minor), ...flags], { signal })
-  } finally {
-    if (needsTemporaryPrimary) await drbdadm(resource, 'secondary')
-  }
+  if (needsTemporaryPrimary) await asTemporaryPrimary(resource, [], grow)
+  else await grow()
 
   // The size is one of the polled counters, so read it now instead of waiting for an event.
   await context.watch.refresh()

@@ -44,7 +44,7 @@ export function findUnsyncedPeer(
   const unsyncedPeer = record.peers.find(({ nodeId }) => {
     const peer = findPeer(kernel, nodeId)
     // A peer that the kernel does not list is disconnected. That counts only if this node has a
-    // disk (and so metadata), because two diskless nodes never connect to each other.
+    // disk (and so metadata), because 0.5.0 does not connect two diskless nodes.
     if (peer === undefined) return record.hasMetadata
 
     // An intentionally diskless peer has no data to snapshot.

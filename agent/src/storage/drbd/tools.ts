@@ -101,6 +101,13 @@ function classifyError(error: KeelsonError): KeelsonError {
     })
   }
 
+  // A primary refuses to let a replica go that it needs for quorum, until it may write alone.
+  if (/refused by peer node/.test(text) && /^command: drbdsetup down /m.test(text)) {
+    return new KeelsonError('UNAVAILABLE', 'waiting until its primary can do without it', {
+      reason: 'peer-not-ready',
+    })
+  }
+
   const failureLine = details.find((line) => /Failure: |State change failed: /.test(line))
   const problem = failureLine?.replace(/^.*?(Failure|State change failed): (\(-?\d+\) )?/, '')
   const message = problem === undefined ? error.message : `${error.message}: ${problem}`

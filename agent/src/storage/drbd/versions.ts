@@ -145,6 +145,10 @@ export function requireDrbdSupport(profile: DrbdProfile, config: ResourceConfig)
  */
 export function whyUnsupported(profile: DrbdProfile, config: ResourceConfig): string | undefined {
   const { replication, disk } = config
+
+  // A retired replica only has to go down, which it can without its disk.
+  if (replication.parked) return undefined
+
   const { moduleVersion, maximumReplicas } = profile.abilities
   const diskfulPeerCount = replication.peers.filter((peer) => peer.role === 'Diskful').length
   const replicaCount = diskfulPeerCount + (disk === undefined ? 0 : 1)

@@ -2,7 +2,12 @@
  * Repeats a replica's epoch in its report. The coordinator takes that as a promise that the report
  * is newer than the epoch, and that the node is not about to act on an older desired state.
  */
-import type { DesiredReplica, ObservedReplica } from '@keelson/shared/model'
+import {
+  type DesiredReplica,
+  type DesiredReplication,
+  type ObservedReplica,
+  sameData,
+} from '@keelson/shared/model'
 import type { PlanContext, StorageItemPlan } from './plan-context.ts'
 import type { Step } from './step.ts'
 
@@ -10,9 +15,9 @@ import type { Step } from './step.ts'
 const NO_EPOCH = 0
 
 /**
- * Adds the epoch and the desired peers to the planned status of a DRBD replica. The epoch is a
- * number that the coordinator changes when it needs a fresh report; by echoing it, the node
- * confirms that the status was observed after that change.
+ * Adds the epoch, the desired peers and what the kernel has of them to the planned status of a DRBD
+ * replica. The epoch is a number that the coordinator changes when it needs a fresh report; by
+ * echoing it, the node confirms that the status was observed after that change.
  */
 export function withEpoch(
   context: PlanContext,
@@ -32,7 +37,37 @@ export function withEpoch(
   // the epoch is confirmed only once the kernel's state is known.
   const knowsKernelState = context.replication?.list() !== undefined
   const epoch = knowsKernelState ? knownPeers.epoch : NO_EPOCH
-  return { ...plan, observed: { ...plan.observed, epoch, knownPeers } }
+  const configured = isConfigured(context, replica, replica.replication)
+  const copies = context.replication?.list()?.get(replica.volumeUid)?.copies ?? 0
+  return { ...plan, observed: { ...plan.observed, epoch, knownPeers, configured, copies } }
+}
+
+function isConfigured(
+  context: PlanContext,
+  { drbdPort: port = 0, volume: name, volumeUid: uid }: DesiredReplica,
+  replication: DesiredReplication,
+): boolean {
+  // An agent of 0.5.0 stored this epoch without `copies`. Only a coordinator can say that it has none.
+  if (context.isUnconfirmed && replication.copies === undefined) return false
+
+  return context.replication?.isConfigured({ uid, name, port, replication }) ?? false
+}
+
+/** Clears `configured` while a running step may still give the kernel other peers or `copies`. */
+export function withholdConfigured(
+  report: ObservedReplica,
+  replica: DesiredReplica | undefined,
+  runningStep: Step | undefined,
+): ObservedReplica {
+  const running = runningStep && 'resource' in runningStep ? runningStep.resource : undefined
+  if (!report.configured || !running || !replica?.replication) return report
+
+  const isSame = sameData(membershipOf(running.replication), membershipOf(replica.replication))
+  return isSame ? report : { ...report, configured: false }
+}
+
+function membershipOf({ address, copies, parked, peers, quorum }: DesiredReplication): unknown {
+  return [address, copies, parked, peers, quorum]
 }
 
 /**

@@ -14,6 +14,7 @@ import {
   concurrencyClassOf,
   type ItemKey,
   isSlowGrowth,
+  liftsQuorumOf,
   locksOf,
   type Step,
   type StepLocks,
@@ -145,12 +146,15 @@ export function createExecutor(options: ExecutorOptions): Executor {
 
   /**
    * If the given step is a DRBD change, aborts a running resize of the same replica's thick LVM
-   * volume, which can take hours. The resize restarts after the DRBD change.
+   * volume, which can take hours. The resize restarts after the DRBD change. A frozen writer's
+   * permission to go on alone also aborts an older DRBD change, which may be waiting for a peer.
    */
-  function preemptGrowth({ item, type }: Step): void {
-    const runningEntry = running.get(item)
-    if (type === 'EnsureResource' && isSlowGrowth(runningEntry?.step)) {
-      runningEntry?.abort.abort(new KeelsonError('CANCELLED', 'a DRBD change comes first'))
+  function preempt(step: Step): void {
+    const runningEntry = running.get(step.item)
+    if (step.type !== 'EnsureResource' || runningEntry === undefined) return
+
+    if (isSlowGrowth(runningEntry.step) || liftsQuorumOf(step, runningEntry.step)) {
+      runningEntry.abort.abort(new KeelsonError('CANCELLED', 'a DRBD change comes first'))
     }
   }
 
@@ -231,7 +235,7 @@ export function createExecutor(options: ExecutorOptions): Executor {
       untried = 0
 
       for (const step of steps) {
-        preemptGrowth(step)
+        preempt(step)
         if (canStart(step)) start(step)
         else if (!running.has(step.item) && !failureOf(step) && !succeededRecently(step)) untried++
       }

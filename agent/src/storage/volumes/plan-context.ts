@@ -22,7 +22,10 @@ export interface StorageCapabilities {
 }
 
 /** The read-only part of the DRBD driver that the planner uses. */
-export type ReplicationView = Pick<ReplicationDriver, 'list' | 'pendingChange' | 'backingBytes'>
+export type ReplicationView = Pick<
+  ReplicationDriver,
+  'list' | 'pendingChange' | 'isConfigured' | 'backingBytes'
+>
 
 /** An item's default report and the work that it needs. */
 export interface StorageItemPlan<T> {

@@ -16,7 +16,8 @@ import {
   isReplicated,
   planResource,
   planResourceRemoval,
-  planRoleChange,
+  planRetired,
+  planUrgentChange,
   planWithoutBacking,
   type Replicated,
   withAttainableSize,
@@ -34,6 +35,10 @@ export function planReplica(
   replica: DesiredReplica,
 ): StorageItemPlan<ObservedReplica> {
   const removing = replica.intent === 'Absent'
+  if (!removing && isReplicated(replica) && replica.replication.parked) {
+    return planRetired(context, replica, whyRetiredDataIsLost(context, replica))
+  }
+
   const unsupportedReason = removing ? undefined : whyUnsupported(context, replica)
   if (unsupportedReason !== undefined) {
     return minimalReplicaPlan(replica, 'Failed', unsupportedReason)
@@ -106,13 +111,25 @@ function planReplicated(
     return planWithoutBacking(context, replica, withoutDeviceDetails(replica, backingPlan))
   }
 
-  // Growing a thick LVM volume can take hours, so a due promotion or demotion goes first.
-  const roleChange = isSlowGrowth(backingPlan.step) && planRoleChange(context, replica, volume)
-  if (roleChange) return roleChange
+  // Growing a thick LVM volume can take hours, so a change of role or quorum goes first.
+  const urgentChange = isSlowGrowth(backingPlan.step) && planUrgentChange(context, replica, volume)
+  if (urgentChange) return urgentChange
 
   // Report DRBD's status, but let a step on the backing device replace DRBD's step.
   const plan = planResource(context, sizeLimitedReplica, volume)
   return backingPlan.step ? { ...plan, step: backingPlan.step } : plan
+}
+
+/** Why a retired replica does not have the data that it is meant to keep; undefined if it may. */
+function whyRetiredDataIsLost(context: PlanContext, replica: Replicated): string | undefined {
+  if (replica.role !== 'Diskful' || !replica.provisioned) return undefined
+
+  const lookup = lookUpPool(context, replicaItemKey(replica), replica)
+  if ('phase' in lookup) return lookup.phase === 'Failed' ? lookup.message : undefined
+
+  const { pool, listing } = lookup
+  if (listing.volumes.has(replica.volumeUid)) return undefined
+  return dataLossMessage(replica, pool.config, listing)
 }
 
 /**

@@ -74,6 +74,7 @@ function view(state?: ResourceState, lack?: string): ReplicationView {
   return {
     list: () => new Map(state ? [[state.uid, state]] : []),
     pendingChange: () => lack,
+    isConfigured: () => true,
     backingBytes: (sizeBytes) => sizeBytes + METADATA_BYTES,
   }
 }

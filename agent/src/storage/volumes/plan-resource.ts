@@ -75,6 +75,39 @@ export function planResourceRemoval(
 }
 
 /**
+ * Plans a retired (`parked`) replica, whose DRBD resource is down. Its backing device is neither
+ * needed nor touched, so it may be missing; `dataLoss` then says why.
+ */
+export function planRetired(
+  context: PlanContext,
+  replica: Replicated,
+  dataLoss: string | undefined,
+): StorageItemPlan<ObservedReplica> {
+  const { replication } = context
+  const resources = replication?.list()
+  if (replication === undefined || resources === undefined) {
+    return pendingPlan(replica, 'DRBD has not reported its resources yet')
+  }
+
+  const state = resources.get(replica.volumeUid)
+  const phase = dataLoss === undefined ? 'Pending' : 'Failed'
+  const { item, observed } = minimalReplicaPlan(replica, phase, dataLoss ?? 'retired')
+  const resource = resourceConfig(context, replica, /* backing */ undefined, { needsFormat: false })
+  const reason = replication.pendingChange(resource)
+
+  // A resource without a record has no state here, but may be up, and even Primary.
+  const isUnknown = state === undefined && reason !== undefined
+  const reported = state ? stateOf(replica, state) : DOWN
+  return {
+    item,
+    observed: { ...observed, ...(!isUnknown && { replication: reported }) },
+    ...(reason !== undefined && { step: { type: 'EnsureResource', item, resource, reason } }),
+  }
+}
+
+const DOWN: ReplicationState = { role: 'Secondary', disk: 'Unconfigured', suspended: [], peers: [] }
+
+/**
  * Amends the `plan` of a replica whose backing device is unavailable:
  *
  * - If it is Primary, the status shows that, or the coordinator would attach the volume elsewhere.
@@ -138,6 +171,13 @@ export function planResource(
   const isNewDiskfulReplica = !replica.provisioned && replica.role === 'Diskful'
   if (isNewDiskfulReplica) return asNewReplica(plan, replica, state)
 
+  // The file system was made without quorum. A peer that has missed it could count as current.
+  const isFormatted = replica.filesystem !== undefined && !lacksFilesystem(context, replica)
+  if (isFormatted && !reachesAllData(replica, state) && !hasCopies(replica, state)) {
+    const message = 'waiting for its peers to get the file system'
+    return { ...plan, observed: { ...plan.observed, phase: 'Pending', message } }
+  }
+
   // Formatting promotes the device. The configuration without that promotion is applied afterwards.
   const configAfterFormat = resourceConfig(context, replica, backing, { needsFormat: false })
   return withFilesystem(context, replica, plan, state?.kernelDevice, configAfterFormat)
@@ -192,11 +232,11 @@ function asNewReplica(
 }
 
 /**
- * Plans a due promotion or demotion at the device's current size, so that it need not wait for a
- * resize. Returns undefined if the role is already as desired, the device has no size yet, or no
- * step can run now.
+ * Plans a due change of role, quorum or peers at the device's current size, so that it need not
+ * wait for a resize. Returns undefined if those are already as desired, the device has no size yet,
+ * or no step can run now.
  */
-export function planRoleChange(
+export function planUrgentChange(
   context: PlanContext,
   replica: Replicated,
   backing: VolumeState,
@@ -204,8 +244,11 @@ export function planRoleChange(
   const state = context.replication?.list()?.get(replica.volumeUid)
   if (!state?.sizeBytes) return undefined
 
-  const isPrimary = state.role === 'Primary'
-  if (isPrimary === replica.replication.primary) return undefined
+  const { drbdPort: port = 0, replication, volume: name, volumeUid: uid } = replica
+  const hasRole = (state.role === 'Primary') === replication.primary
+  if (hasRole && context.replication?.isConfigured({ uid, name, port, replication })) {
+    return undefined
+  }
 
   const plan = planResource(context, { ...replica, sizeBytes: state.sizeBytes }, backing)
   return plan.step ? plan : undefined
@@ -222,12 +265,14 @@ function resourceConfig(
   { needsFormat }: { readonly needsFormat: boolean },
 ): ResourceConfig {
   const { drbdMinor: minor = 0, drbdNodeId: nodeId = 0, drbdPort: port = 0 } = replica
-  const { provisioned, replication, sizeBytes, volume: name, volumeUid: uid } = replica
+  const { provisioned, sizeBytes, volume: name, volumeUid: uid } = replica
+  const replication = needsFormat ? whileFormatting(context, replica) : replica.replication
   const isNewReplica = !provisioned
   const isBlank = isNewReplica && readsAsZeros(context, replica)
 
   // Only a primary can create the file system; no consumer may use the volume before that.
-  const primary = (needsFormat || replication.primary) && mayBePrimary(context, replica)
+  const primary =
+    (needsFormat || replication.primary) && mayBePrimary(context, { ...replica, replication })
 
   // `clearOutdated` orders this node to declare its Outdated data current. Ignore it without a
   // coordinator, because the volume may since have got a replica with newer data.
@@ -254,11 +299,43 @@ function resourceConfig(
 }
 
 /**
+ * The desired state without quorum, so that a new volume is formatted during its first sync, and
+ * the loss of a peer cannot freeze that. No user has had the volume, so none relies on the writes.
+ */
+function whileFormatting(context: PlanContext, replica: Replicated): DesiredReplication {
+  const { copies, ...replication } = replica.replication
+  const state = context.replication?.list()?.get(replica.volumeUid)
+  if (copies === undefined || replication.primary) return replica.replication
+
+  // It begins only beside all peers, so that DRBD would see any newer data.
+  const hasBegun = state?.role === 'Primary' && state.copies === undefined
+  if (!hasBegun && !reachesAllData(replica, state)) return replica.replication
+
+  return { ...replication, quorum: false }
+}
+
+/** Whether every diskful peer is connected. */
+function reachesAllData({ replication }: Replicated, state: ResourceState | undefined): boolean {
+  const connectedNodes = state?.peers.filter(isLinked).map(({ node }) => node) ?? []
+  return replication.peers.every(
+    ({ node, role }) => role !== 'Diskful' || connectedNodes.includes(node),
+  )
+}
+
+/** Whether this node and its connected peers have as many UpToDate disks as a write needs. */
+function hasCopies({ replication }: Replicated, state: ResourceState | undefined): boolean {
+  const disks = state ? [state, ...state.peers.filter(isLinked)] : []
+  return disks.filter(({ disk }) => disk === 'UpToDate').length >= (replication.copies ?? 0)
+}
+
+/**
  * Whether it is safe to follow a desired state that makes this node Primary. That state may be
  * stale: while the node was off, it may have been fenced and the volume attached elsewhere. A
  * promotion would then cause a split brain.
  */
-function mayBePrimary(context: PlanContext, { replication, role, volumeUid }: Replicated): boolean {
+function mayBePrimary(context: PlanContext, replica: Replicated): boolean {
+  const { replication, role, volumeUid } = replica
+
   // The desired state is unconfirmed unless it came from a coordinator that is still connected.
   const isConfirmedByCoordinator = !context.isUnconfirmed
 
@@ -277,10 +354,7 @@ function mayBePrimary(context: PlanContext, { replication, role, volumeUid }: Re
   if (state?.role === 'Primary') return true
 
   // Otherwise every diskful peer must be connected, so that DRBD sees any newer data.
-  const connectedNodes = state?.peers.filter(isLinked).map(({ node }) => node) ?? []
-  return replication.peers.every(
-    ({ node, role }) => role !== 'Diskful' || connectedNodes.includes(node),
-  )
+  return reachesAllData(replica, state)
 }
 
 /**
@@ -338,7 +412,11 @@ function reportResource(
 
 /** The part of a resource's DRBD state that is reported to the coordinator. */
 function stateOf(replica: Replicated, state: ResourceState): ReplicationState {
-  const { role, disk, suspended, peers } = state
+  const { disk, suspended, peers } = state
+
+  // Everything that uses the device waits for the Primary role, so the agent's own is not shown.
+  const role = state.isPreparing ? 'Secondary' : state.role
+
   // DRBD 9 prints `quorum:yes` also when quorum is off.
   const quorum = replica.replication.quorum ? state.quorum : undefined
   return { role, disk, suspended, ...(quorum !== undefined && { quorum }), peers }
@@ -366,11 +444,6 @@ function statusOf(
   replica: Replicated,
   state: ResourceState,
 ): Pick<ObservedReplica, 'phase' | 'message'> {
-  // A parked replica keeps its data, but its DRBD resource is deliberately down.
-  if (replica.replication.parked) {
-    return { phase: 'Pending', message: 'parked while another replica replaces it' }
-  }
-
   const standAlonePeers = state.peers.filter(({ connection }) => connection === 'StandAlone')
   const connectionProblem =
     standAlonePeers.length > 0

@@ -112,6 +112,7 @@ function withCachedList(replication: ReplicationView): ReplicationView {
   return {
     list: () => resources,
     pendingChange: (config) => replication.pendingChange(config),
+    isConfigured: (desired) => replication.isConfigured(desired),
     backingBytes: (sizeBytes) => replication.backingBytes(sizeBytes),
   }
 }

@@ -16,7 +16,7 @@ import {
 import type { ProvisionedItem } from '../../ledger/index.ts'
 import { type CreateDriver, startRunner } from '../../reconcile/index.ts'
 import { createDiskTasks, type DiskTools, NO_DISK_TOOLS } from './disk-tasks.ts'
-import { withholdEpoch } from './epochs.ts'
+import { withholdConfigured, withholdEpoch } from './epochs.ts'
 import { createExecutor, type Executor, type StepOutcome } from './executor.ts'
 import { createIoSuspender } from './io-suspension.ts'
 import { createNodeStorage } from './node-storage.ts'
@@ -230,7 +230,7 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
     if (!hasScannedOnce) return
 
     if (desired === undefined) {
-      report(/* plan */ undefined, /* appliedGeneration */ 0)
+      report(/* desired */ undefined, /* plan */ undefined, /* appliedGeneration */ 0)
       return
     }
 
@@ -266,19 +266,23 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
     // A version (generation) of the desired state is applied once all its steps were attempted.
     const wereAllStepsAttempted = executor.untried() === 0
     const applied = wereAllStepsAttempted ? plan.generation : itemStore.appliedGeneration
-    report(plan, applied)
+    report(desired, plan, applied)
   }
 
   /**
    * Combines each item's planned status with the progress or failure of its step, and stores the
    * result. Notifies the item drivers and the owner of the reconciler if anything has changed.
    */
-  function report(plan: StoragePlan | undefined, appliedGeneration: number): void {
+  function report(
+    desired: DesiredState | undefined,
+    plan: StoragePlan | undefined,
+    appliedGeneration: number,
+  ): void {
     const stepState = { executor, unrecorded: recorder.failure() }
     const statuses = {
       appliedGeneration,
       pools: (plan?.pools ?? []).map((item) => withStepStatus(item, stepState, itemStore.pools)),
-      replicas: (plan?.replicas ?? []).map((item) => {
+      replicas: (plan?.replicas ?? []).map((item, index) => {
         const status = withStepStatus(item, stepState, itemStore.replicas)
 
         // While a step runs, hide transient DRBD states and add the copy progress. Do not
@@ -286,7 +290,8 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
         // is running.
         const replica = whileConnecting(status, item, executor)
         const runningStep = executor.running(item.item)?.step
-        return withholdEpoch(withProgress(replica, item, executor), runningStep)
+        const current = withholdEpoch(withProgress(replica, item, executor), runningStep)
+        return withholdConfigured(current, desired?.replicas[index], runningStep)
       }),
       snapshots: (plan?.snapshots ?? []).map((item) =>
         withProgress(withStepStatus(item, stepState, itemStore.snapshots), item, executor),
@@ -394,7 +399,7 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
   }
 }
 
-/** Cancels running provisioning steps of items that are now to be removed. */
+/** Cancels running provisioning steps of items that are now to be removed, or are retired. */
 function cancelUnwanted(desired: DesiredState, executor: Executor): void {
   const itemsToRemove: ItemKey[] = [
     ...absent(desired.pools).map(({ uid }): ItemKey => `pool/${uid}`),
@@ -406,6 +411,16 @@ function cancelUnwanted(desired: DesiredState, executor: Executor): void {
     const running = executor.running(item)
     if (running && isProvisioningStep(running.step)) {
       executor.cancel(item, 'its removal was requested')
+    }
+  }
+
+  // Creating or growing a backing device can take hours, and a retired replica must go down first.
+  for (const { replication, volumeUid } of desired.replicas) {
+    if (!replication?.parked) continue
+
+    const item: ItemKey = `replica/${volumeUid}`
+    if (executor.running(item)?.step.type === 'EnsureReplica') {
+      executor.cancel(item, 'it is retired')
     }
   }
 }

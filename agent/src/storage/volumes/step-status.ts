@@ -105,15 +105,7 @@ export function whileConnecting(
   // Peers are added to the kernel one by one. A peer that is still missing would show as
   // StandAlone, which the coordinator takes for a refused connection.
   const peers = replication.peers.map(asConnecting)
-
-  // The initial sync promotes the device briefly. Report Pending meanwhile, or a volume attach
-  // could take that Primary role for the promotion that it is waiting for.
-  const { firstSync, primary } = step.resource.replication
-  const isPromotedForInitialSync =
-    firstSync !== undefined && !primary && replication.role === 'Primary'
-
-  const phase = isPromotedForInitialSync && status.phase === 'Ready' ? 'Pending' : status.phase
-  return { ...status, phase, replication: { ...replication, peers } }
+  return { ...status, replication: { ...replication, peers } }
 }
 
 /** Adds the progress of a running copy to the status of a Pending replica or snapshot. */

@@ -203,6 +203,15 @@ export function isSlowGrowth(step: Step | undefined): boolean {
   return step?.type === 'EnsureReplica' && step.grows === true && step.pool.kind === 'LVM'
 }
 
+/** Whether `next` lets a primary write alone, which the `earlier` step does not allow. */
+export function liftsQuorumOf(next: EnsureResource, earlier: Step): boolean {
+  if (earlier.type !== 'EnsureResource') return false
+
+  const [before, after] = [earlier.resource.replication, next.resource.replication]
+  const staysPrimary = before.primary && after.primary
+  return staysPrimary && before.copies !== undefined && after.copies === undefined
+}
+
 /** Whether the step creates or maintains its item, which is pointless once removal is requested. */
 export function isProvisioningStep(step: Step): boolean {
   return !['RemovePool', 'RemoveReplica', 'RemoveSnapshot', 'RemoveResource', 'Reclaim'].includes(

@@ -18,13 +18,16 @@ export function volumeAccessByName(
   desired: DesiredState | undefined,
   observed: ReadonlyMap<string, ObservedReplica>,
 ): ReadonlyMap<string, LocalVolumeAccess> {
-  const present = desired?.replicas.filter(({ intent }) => intent === 'Present') ?? []
+  const stays = ({ intent, replication }: DesiredReplica): boolean =>
+    intent === 'Present' && !replication?.parked
+
+  const present = desired?.replicas.filter(stays) ?? []
   const access = new Map<string, LocalVolumeAccess>(
     present.map((replica) => [replica.volume, accessOf(replica, observed.get(replica.volumeUid))]),
   )
 
-  // Mark the DRBD replicas that are being removed as unusable. A replica that was replaced while
-  // this node was unreachable has stale data, but can still be Primary.
+  // Mark the DRBD replicas that are retired or being removed as unusable. A replica that was
+  // replaced while this node was unreachable has stale data, but can still be Primary.
   for (const { drbdNodeId, role, volume } of desired?.replicas ?? []) {
     const usesDrbd = drbdNodeId !== undefined
     const isBeingRemoved = !access.has(volume)
@@ -121,8 +124,8 @@ function whyNotReplicatedTo(
     .filter((peer) => peer.role === 'Diskful')
     .map(({ node }) => node)
 
-  // Two diskless nodes have no connection to each other. The target may read from any replica, so
-  // every replica must receive this node's writes.
+  // A diskless target may read from any replica, so every replica must receive this node's writes.
+  // A connection to that target proves nothing, and an agent of 0.5.0 makes none.
   const areBothDiskless = role !== 'Diskful' && !diskfulNodes.includes(target)
   if (areBothDiskless) {
     const missing = diskfulNodes.find((node) => !connected.some((peer) => peer.node === node))

@@ -3,6 +3,7 @@
 export * from './backup.ts'
 export * from './image.ts'
 export * from './pool.ts'
+export * from './refused-peer.ts'
 export * from './replication.ts'
 export * from './snapshot.ts'
 export * from './transfer.ts'

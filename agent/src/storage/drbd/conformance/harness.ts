@@ -9,6 +9,8 @@ export interface ReplicationHarness {
   readonly hosts: readonly [ReplicationNode, ReplicationNode]
   /** Blocks or restores all traffic between the two nodes. */
   setNetwork(connected: boolean): Promise<void>
+  /** Loses all traffic before the nodes notice. `setNetwork(false)` must follow. */
+  dropPackets(): void
   /**
    * Waits briefly: in real time for real nodes, in virtual time for simulated ones. The suite waits
    * by calling this repeatedly.
@@ -34,8 +36,12 @@ export interface ReplicationNode {
   restartAgent(): Promise<void>
   /** Writes through the replicated device, and resolves when the write has ended. */
   write(resource: ResourceState, offsetBytes: number, text: string): Promise<void>
+  /** As `write`, for a write that may hang: the caller lets time pass. */
+  beginWrite(resource: ResourceState, offsetBytes: number, text: string): Promise<void>
   /** Reads through the replicated device; what was never written reads as `\0`. */
   read(resource: ResourceState, offsetBytes: number, lengthBytes: number): Promise<string>
+  /** Reads a backing device, below DRBD. */
+  readDisk(path: string, offsetBytes: number, lengthBytes: number): Promise<string>
   /** Keeps the device open, as a mount does, until the returned function is called. */
   hold(resource: ResourceState): Promise<() => Promise<void>>
 }

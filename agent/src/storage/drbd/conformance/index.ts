@@ -4,6 +4,7 @@
  */
 import { afterEach, beforeEach, describe } from 'vitest'
 import type { ReplicationDriver, ResourceConfig } from '../driver.ts'
+import { describeCopies } from './copies.ts'
 import { describeFailures } from './failures.ts'
 import { MIB, type ReplicaPair, type ReplicationHarness } from './harness.ts'
 import { describeLifecycle } from './lifecycle.ts'
@@ -29,6 +30,7 @@ export function replicationDriverConformance(
     describeLifecycle(current)
     describeReplicaOperations(current)
     describeFailures(current)
+    describeCopies(current)
   })
 }
 

@@ -4,6 +4,7 @@
  */
 import { KeelsonError } from '@keelson/shared/errors'
 import { sameData } from '@keelson/shared/model'
+import { isConfigured } from '../applied-config.ts'
 import { allowsTwoPrimaries, newRecord, requireFreeName, stepRetryKey } from '../context.ts'
 import type { ReplicationDriver, ResourceConfig, ResourceState } from '../driver.ts'
 import { backingBytes } from '../metadata-size.ts'
@@ -67,6 +68,10 @@ export function createFakeDriver(
     pendingChange: (config) =>
       whyUnsupported(profile, config) ??
       planResourceStep(planInputOf(fabric, kernel, attempts, config))?.text,
+    isConfigured(desired) {
+      const { uid } = desired
+      return isConfigured(desired, profile, kernel.records.get(uid), findView(fabric, kernel, uid))
+    },
     async ensureResource(config, { signal } = {}) {
       signal?.throwIfAborted()
       requireDrbdSupport(profile, config)
@@ -147,7 +152,8 @@ function fingerprintOf(
   const cached = fingerprints.get(config.replication)
   if (cached && sameData(cached.inputs, inputs)) return cached.hash
 
-  const hash = hashResourceConfig(renderResource(config, { profile, hostName, twoPrimaries }))
+  const text = renderResource(config, { profile, hostName, twoPrimaries })
+  const hash = hashResourceConfig(text, profile)
   fingerprints.set(config.replication, { inputs, hash })
   return hash
 }

@@ -7,6 +7,10 @@ for (const moduleVersion of ['9.2.19', '9.2.9', '8.4.11']) {
     return {
       hosts: [hosts[0]!, hosts[1]!],
       setNetwork: async (connected) => network.setLink('n1', 'n2', connected),
+      dropPackets() {
+        network.dropPackets('n1', 'n2')
+        network.dropPackets('n2', 'n1')
+      },
       pause: () => clock.advance(100),
       now: () => clock.now(),
       maxPolls: 600,

@@ -80,12 +80,17 @@ async function createTestNode(
       await driver.stop()
       driver = kernel.createDriver()
     },
+    beginWrite: ({ uid }, offsetBytes, text) => kernel.write(uid, offsetBytes, text),
     async write({ uid }: ResourceState, offsetBytes, text) {
       const done = kernel.write(uid, offsetBytes, text)
       await Promise.all([done, clock.advance(20)])
     },
     read: async ({ uid }, offsetBytes, lengthBytes) =>
       (kernel.read(uid, offsetBytes) ?? '').slice(0, lengthBytes).padEnd(lengthBytes, NUL),
+    readDisk: async (path, offsetBytes, lengthBytes) =>
+      (volumes().get(uidOf(path))!.content.get(offsetBytes) ?? '')
+        .slice(0, lengthBytes)
+        .padEnd(lengthBytes, NUL),
     async hold({ uid }) {
       kernel.setOpen(uid, true)
       return async () => kernel.setOpen(uid, false)

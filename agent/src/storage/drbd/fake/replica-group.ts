@@ -6,6 +6,7 @@ import { assert } from '@keelson/shared/errors'
 import type { Clock, Rng, Timer } from '@keelson/shared/runtime'
 import type { FakeDisk, FakeVolume } from '../../pools/index.ts'
 import type { ResourceConfig } from '../driver.ts'
+import type { QuorumSetting } from '../quorum-setting.ts'
 import type { ResourceRecord } from '../records.ts'
 import type { DrbdProfile } from '../versions.ts'
 import { type FakeMetadata, readMetadata } from './metadata.ts'
@@ -63,10 +64,20 @@ export interface Member {
   open: boolean
   /** It was demoted while open, and fails all I/O until it is closed. */
   failsIo: boolean
-  /** As enforced and reported: always true while quorum is turned off. */
+  /** The quorum options of DRBD 9, or the fencing policy of 8.4. */
+  setting: QuorumSetting
+  /** As enforced and reported: always true while quorum is turned off, and on DRBD 8.4. */
   quorum: boolean
-  /** The result of the last vote, which DRBD also counts while quorum is turned off. */
-  wonVote: boolean
+  /** The state in which a primary got a setting that it cannot meet. It keeps quorum in that state. */
+  unenforcedIn: string | undefined
+  /** DRBD 8.4 has suspended I/O at the loss of the peer. */
+  isFrozen: boolean
+  /** DRBD 8.4 with fencing shows complete data as Consistent, until it knows about the peer's. */
+  isUnproven: boolean
+  /** Replicas that have connected since the resource came up. */
+  readonly met: Set<Member>
+  /** A forced demotion has failed writes that are on this node's disk, in its present generation. */
+  hasFailedWrites: boolean
   /** The data generations that the node has seen superseded while it lacked its own data. */
   readonly superseded: Set<string>
   /** Nodes that were reachable, directly or through others, after the last change. */
@@ -189,12 +200,30 @@ export function allowsDualPrimary(now: number, ...members: readonly Member[]): b
   return members.every(({ config }) => (config.replication.twoPrimariesUntil ?? 0) > now)
 }
 
+/** Whether writes are under way that began before the primary and this replica were connected. */
+export function missesWrites(group: ReplicaGroup, target: Member): boolean {
+  return blockingPrimaries(group, target).length > 0
+}
+
+/** Whether a frozen write blocks the exchange of bitmaps with this replica. */
+export function awaitsBitmap(group: ReplicaGroup, target: Member): boolean {
+  return blockingPrimaries(group, target).some(({ quorum }) => !quorum)
+}
+
+function blockingPrimaries(group: ReplicaGroup, target: Member): Member[] {
+  return [...group.writes]
+    .filter(({ sent }) => sent && !sent.has(target))
+    .map(({ primary }) => primary)
+    .filter((primary) => linkBetween(group, primary, nodeOf(target))?.up)
+}
+
 /** The reasons for which I/O is suspended, as DRBD names them. */
 export function ioSuspendReasons(group: ReplicaGroup, member: Member): string[] {
-  const { quorum, onNoQuorum } = member.config.replication
+  const { onNoQuorum } = member.config.replication
   const reasons: string[] = []
   if (member.lease) reasons.push('user')
-  if (quorum && !member.quorum && onNoQuorum === 'SuspendIO') reasons.push('quorum')
+  if (member.isFrozen) reasons.push('fencing')
+  if (!member.quorum && onNoQuorum === 'SuspendIO') reasons.push('quorum')
   if (member.primary && !reachesData(group, member)) reasons.push('no-data')
   return reasons
 }

@@ -3,6 +3,9 @@
  * and pending writes.
  */
 import { KeelsonError } from '@keelson/shared/errors'
+import { type DesiredPeer, isRefusedPeer } from '@keelson/shared/model'
+import { QUORUM_OFF } from '../quorum-setting.ts'
+import { freezeAtLoss, resendFrozenWrites, thawAtConnect, usesFencing } from './fencing.ts'
 import { compareGenerations, type FakeMetadata } from './metadata.ts'
 import { updateQuorum } from './quorum.ts'
 import {
@@ -64,8 +67,13 @@ export function settleReplicaGroup(fabric: Fabric, group: ReplicaGroup): void {
     if (isDisklessPrimary) outdateSupersededPeers(group, member)
   }
 
-  updateQuorum(group)
-  while (advanceResyncs(fabric, group, resettle) || advanceWrites(fabric, group, resettle));
+  // Quorum counts UpToDate disks, which change as resyncs begin and end.
+  for (let hasChanged = true; hasChanged; ) {
+    hasChanged = advanceResyncs(fabric, group, resettle)
+    updateQuorum(fabric, group)
+    hasChanged ||= advanceWrites(fabric, group, resettle)
+  }
+
   restoreVotesOfUpToDatePeers(group)
   for (const { kernel } of members) notifyWatchers(fabric, kernel)
   if (members.length === 0) fabric.groups.delete(group.uid)
@@ -122,8 +130,13 @@ function mayConnect(fabric: Fabric, group: ReplicaGroup, a: Member, b: Member): 
   const toA = peerConfig(b, a)
   if (!toA || !toB || a.config.replication.secret !== b.config.replication.secret) return false
 
-  // Two diskless nodes need no connection.
-  if (toA.role !== 'Diskful' && toB.role !== 'Diskful') return false
+  // DRBD 8.4 accepts a call from any address, so the driver gives a refused peer another secret.
+  const canCall = [isAt(toA, a), isAt(toB, b)]
+  if (fabric.profile.kind === 'Full' ? canCall.includes(false) : !canCall.includes(true)) {
+    return false
+  }
+
+  if (isRefusedPeer(toA) || isRefusedPeer(toB)) return false
 
   // DRBD has no bitmap for such a peer: "The peer is configured to be diskless but presents ...".
   if ((a.volume && toA.role !== 'Diskful') || (b.volume && toB.role !== 'Diskful')) return false
@@ -156,6 +169,10 @@ function isStalePrimary(group: ReplicaGroup, member: Member, peer: Member): bool
 
 /** Demotes a primary although it is open. Its pending writes fail. */
 export function forceSecondary(group: ReplicaGroup, member: Member): void {
+  member.hasFailedWrites ||= [...group.writes].some(
+    ({ applied, primary }) => primary === member && applied.has(member),
+  )
+
   failWrites(group, member, new KeelsonError('UNAVAILABLE', 'input/output error: forced demotion'))
   member.primary = false
   member.failsIo = member.open
@@ -164,14 +181,14 @@ export function forceSecondary(group: ReplicaGroup, member: Member): void {
 
 /** The entry for `other` among the peers of `member`; undefined if the configurations disagree. */
 function peerConfig(member: Member, other: Member) {
-  const { nodeId, port, replication } = other.config
   return member.config.replication.peers.find(
-    (peer) =>
-      peer.node === nodeOf(other) &&
-      peer.nodeId === nodeId &&
-      peer.port === port &&
-      peer.address === replication.address,
+    (peer) => peer.node === nodeOf(other) && peer.nodeId === other.config.nodeId,
   )
+}
+
+/** Whether a member listens where a peer's entry for it says. */
+function isAt({ address, port }: DesiredPeer, { config }: Member): boolean {
+  return address === config.replication.address && port === config.port
 }
 
 /** Connects `member` to each of the `peers` that accepts it, without the usual delay. */
@@ -239,15 +256,36 @@ function shakeHands(fabric: Fabric, group: ReplicaGroup, link: Link): void {
   }
 
   agreeOnSize(link)
+  resendFrozenWrites(group, link)
+  overlookFailedWrites(group, link)
 
   if (runSyncHandshake(group, link, { isNewLink: true }) === 'refused') {
     for (const end of link.ends) end.standAlone.add(nodeOf(peerOf(link, end)))
   } else {
+    for (const end of link.ends) end.met.add(peerOf(link, end))
+    thawAtConnect(link)
     repeatOtherHandshakes(group, link)
     outdateBehindDisklessNode(group, link)
   }
 
   settleReplicaGroup(fabric, group)
+}
+
+/**
+ * Two nodes that reconnect without a restart, in the same data generation, drop their bitmaps. If
+ * a new primary has not written yet, its predecessor's failed writes so stay on one disk.
+ */
+function overlookFailedWrites(group: ReplicaGroup, link: Link): void {
+  const former = link.ends.find(({ hasFailedWrites }) => hasFailedWrites)
+  if (!former || !link.ends.every(isUpToDate)) return
+
+  const peer = peerOf(link, former)
+  const [own, other] = [attachedMetadataOf(former)!, attachedMetadataOf(peer)!]
+  const hasSuccessor = [peer, ...connectedTo(group, peer)].some(({ primary }) => primary)
+  if (!hasSuccessor || !former.met.has(peer) || compareGenerations(own, other) !== 'equal') return
+
+  own.dirt.delete(nodeOf(peer))
+  other.dirt.delete(nodeOf(former))
 }
 
 /**
@@ -298,6 +336,7 @@ function repeatOtherHandshakes(group: ReplicaGroup, link: Link): void {
 
 /** Drops a connection. Its in-flight writes stay marked as out of sync. */
 export function dropLink(fabric: Fabric, group: ReplicaGroup, link: Link): void {
+  freezeAtLoss(fabric, link)
   stopSync(fabric, link)
   link.timer?.cancel()
   link.verify?.cancel()
@@ -353,11 +392,16 @@ export function removeMember(
   const data = attachedMetadataOf(member)
   const others = connectedTo(group, member)
 
-  // DRBD outdates only with quorum turned on, and never the last data that a primary can reach.
+  // DRBD outdates only with quorum or fencing, and never the last data that a primary can reach.
   const keepsWriting = (peer: Member): boolean =>
     peer.primary &&
     [peer, ...connectedTo(group, peer)].some((replica) => replica !== member && isUpToDate(replica))
-  if (isCleanShutdown && member.config.replication.quorum && data && others.some(keepsWriting)) {
+
+  const outdatesItself =
+    fabric.profile.kind === 'Full'
+      ? member.setting !== QUORUM_OFF
+      : others.some((peer) => usesFencing(fabric, peer))
+  if (isCleanShutdown && outdatesItself && data && others.some(keepsWriting)) {
     if (data.state === 'UpToDate') data.state = 'Outdated'
 
     for (const other of others) attachedMetadataOf(other)?.outdated.add(nodeOf(member))

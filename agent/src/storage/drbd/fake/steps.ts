@@ -11,12 +11,16 @@ import {
 } from '../plan.ts'
 import {
   acceptsOutdatedData,
+  canFailIo,
   isIsolatedPrimary,
   needsForcedDemotion,
+  needsNewGeneration,
   overridesQuorum,
 } from '../plan-role.ts'
-import type { ResourceRecord } from '../records.ts'
+import { QUORUM_OFF, quorumSettingOf } from '../quorum-setting.ts'
+import { peerRecordsOf, type ResourceRecord } from '../records.ts'
 import { awaitsSyncSource, newDiskFields } from '../sync-source.ts'
+import { usesFencing } from './fencing.ts'
 import {
   beginGeneration,
   dirtyBlockBytes,
@@ -24,6 +28,7 @@ import {
   makeMetadata,
   readMetadata,
 } from './metadata.ts'
+import { changeSetting, needsForQuorum } from './quorum.ts'
 import {
   activeLinks,
   allowsDualPrimary,
@@ -47,6 +52,7 @@ import {
 } from './settle.ts'
 import { beginVerify, runSyncHandshake } from './sync.ts'
 import { toKernelResource } from './view.ts'
+import { rewriteFirstBlock } from './writes.ts'
 
 /** One resource during a driver call. */
 export interface FakeResourceContext {
@@ -73,6 +79,9 @@ export const FAKE_STEPS: Readonly<Record<StepName, FakeStep>> = {
     resource.remember({ configHash: '' })
     return DONE
   },
+  // The fake's steps are atomic, so none leaves a promotion behind.
+  endPreparation: () => RETRY_LATER,
+  setQuorum,
   makeMetadata: createMetadata,
   configure,
   attach: (resource) => configure(resource) && !resource.situation.record?.lacksOwnData,
@@ -107,7 +116,16 @@ export function takeDown(
   resource: Pick<FakeResourceContext, 'fabric' | 'group'>,
   member: Member,
 ): void {
+  const { group } = resource
   releaseDevice(resource, member)
+
+  const isNeeded = connectedTo(group, member).some((peer) => needsForQuorum(group, peer, member))
+  if (isNeeded && resource.fabric.profile.kind === 'Full') {
+    throw new KeelsonError('UNAVAILABLE', 'waiting until its primary can do without it', {
+      reason: 'peer-not-ready',
+    })
+  }
+
   removeMember(resource.fabric, resource.group, member, { isCleanShutdown: true })
 }
 
@@ -125,15 +143,36 @@ function releaseDevice(
   member: Member,
 ): void {
   // As the real driver does, because suspended writes would keep the device open for ever.
-  if (
-    fabric.profile.canForceSecondary &&
-    isIsolatedPrimary(toKernelResource(fabric, group, member))
-  ) {
-    forceSecondary(group, member)
+  if (canFailIo(fabric.profile) && isIsolatedPrimary(toKernelResource(fabric, group, member))) {
+    failIo({ fabric, group }, member)
     settleReplicaGroup(fabric, group)
   }
 
   checkClosed(group, member)
+}
+
+/** DRBD 9 demotes the primary. DRBD 8.4 detaches its disk, and then refuses its peer's data. */
+function failIo(resource: Pick<FakeResourceContext, 'fabric' | 'group'>, member: Member): void {
+  const { fabric, group } = resource
+  forceSecondary(group, member)
+  if (fabric.profile.kind === 'Full') return
+
+  replaceDisk(resource, member, undefined)
+  for (const { node } of member.config.replication.peers) member.standAlone.add(node)
+  member.isFrozen = false
+  member.primary = member.open
+}
+
+function setQuorum(resource: FakeResourceContext): boolean {
+  const { fabric, group, config, remember } = resource
+  const member = memberOf(resource)
+  const setting = quorumSettingOf(config.replication, fabric.profile)
+  changeSetting(group, member, setting)
+  if (setting === QUORUM_OFF) member.isFrozen = false
+
+  settleReplicaGroup(fabric, group)
+  remember({ quorum: setting })
+  return DONE
 }
 
 function memberOf({ group, kernel }: FakeResourceContext): Member {
@@ -187,6 +226,7 @@ function configure(resource: FakeResourceContext): boolean {
   const { record, kernel: reportedState, twoPrimaries: isDualPrimaryAllowed } = situation
   const isDiskless = config.disk === undefined || awaitsSyncSource(record, reportedState)
 
+  const setting = quorumSettingOf(config.replication, fabric.profile)
   const volume = isDiskless ? undefined : findDevice(kernel, config)
   if (volume) checkMetadata(config, volume)
 
@@ -205,8 +245,13 @@ function configure(resource: FakeResourceContext): boolean {
       lease: undefined,
       primary: false,
       open: false,
+      setting,
       quorum: false,
-      wonVote: false,
+      unenforcedIn: undefined,
+      isFrozen: false,
+      isUnproven: false,
+      met: new Set(),
+      hasFailedWrites: false,
       superseded: new Set(),
       syncPaused: false,
       standAlone: new Set(),
@@ -235,6 +280,7 @@ function configure(resource: FakeResourceContext): boolean {
   if (member.volume !== volume) replaceDisk(resource, member, volume)
 
   member.config = config
+  changeSetting(group, member, setting)
   forgetPeers(member)
   trackNewPeers(member)
   if (fabric.profile.kind !== 'Full') forceResyncOnPeerChange(resource, member)
@@ -244,13 +290,14 @@ function configure(resource: FakeResourceContext): boolean {
 
   settleReplicaGroup(fabric, group)
 
-  const { peers, twoPrimariesUntil = 0 } = config.replication
+  const { twoPrimariesUntil = 0 } = config.replication
   remember({
     configHash: situation.configHash,
     minor: config.minor,
     twoPrimariesUntil,
     sizeBytes: Math.max(config.sizeBytes, record?.sizeBytes ?? 0),
-    peers: peers.map(({ node, nodeId }) => ({ node, nodeId })),
+    peers: peerRecordsOf(config),
+    quorum: setting,
   })
 
   return DONE
@@ -265,7 +312,7 @@ function detach(resource: FakeResourceContext): boolean {
 
 /** Attaching or detaching a disk changes the data state, so all connections restart. */
 function replaceDisk(
-  { fabric, group }: FakeResourceContext,
+  { fabric, group }: Pick<FakeResourceContext, 'fabric' | 'group'>,
   member: Member,
   volume: FakeVolume | undefined,
 ): void {
@@ -274,6 +321,7 @@ function replaceDisk(
   if (volume) volume.inUse = true
 
   member.volume = volume
+  member.isUnproven = usesFencing(fabric, member) && attachedMetadataOf(member)?.outdated.size === 0
 }
 
 /**
@@ -331,8 +379,8 @@ function setPrimary(resource: FakeResourceContext, primary: boolean): boolean {
 
   // A normal demotion needs a closed device. So does a promotion while the device is still open
   // from before a forced demotion (`failsIo`), because that opener must not write again.
-  if (!primary && needsForcedDemotion(resource.situation)) forceSecondary(group, member)
-  else if (!primary || member.failsIo) checkClosed(group, member)
+  if (!primary && needsForcedDemotion(resource.situation)) failIo(resource, member)
+  if (primary ? member.failsIo : member.primary) checkClosed(group, member)
 
   const others = [...reachableFrom(group, member)].filter((other) => other.primary)
   // DRBD asks every reachable node before a promotion, including indirectly connected nodes.
@@ -352,7 +400,15 @@ function setPrimary(resource: FakeResourceContext, primary: boolean): boolean {
     }
   }
 
+  // DRBD 8.4 begins a generation by itself when it is promoted without its peer.
+  const isAlone = fabric.profile.kind !== 'Full' && connectedTo(group, member).length === 0
   applyRole(resource, member, { primary })
+
+  if (primary && (isAlone || needsNewGeneration(resource.situation))) {
+    rewriteFirstBlock(fabric, group, member)
+    settleReplicaGroup(fabric, group)
+  }
+
   return DONE
 }
 
@@ -365,6 +421,8 @@ function applyRole(
 
   // A promotion cancels a pending discard: a primary's data is never given up in a split brain.
   if (primary) member.discard.clear()
+  if (primary) member.isUnproven = false
+  else member.isFrozen = false
 
   // After a role change, the first write that a peer misses begins a new data generation again.
   member.missed.clear()

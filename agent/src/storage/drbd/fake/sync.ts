@@ -13,6 +13,7 @@ import {
 import {
   activeLinks,
   attachedMetadataOf,
+  awaitsBitmap,
   connectedTo,
   type Fabric,
   type FakeResync,
@@ -20,6 +21,7 @@ import {
   type Link,
   linkBetween,
   type Member,
+  missesWrites,
   nodeOf,
   type PendingWrite,
   peerOf,
@@ -51,7 +53,7 @@ export function runSyncHandshake(
     const victim = link.ends.find((end) => end.discard.has(nodeOf(peerOf(link, end))))
     if (relation === 'unrelated' || !victim || victim.primary) return 'refused'
 
-    beginSync(link, peerOf(link, victim), victim)
+    beginSync(group, link, peerOf(link, victim), victim)
     return 'connected'
   }
 
@@ -64,7 +66,7 @@ export function runSyncHandshake(
   // Data in use on a primary cannot be overwritten by a resync.
   if (target.primary && isUpToDate(target)) return 'refused'
 
-  beginSync(link, source, target)
+  beginSync(group, link, source, target)
   return 'connected'
 }
 
@@ -90,8 +92,9 @@ function mergeBitmaps(dataA: FakeMetadata, a: Member, dataB: FakeMetadata, b: Me
 }
 
 /**
- * Like DRBD, prefers consistent data to newer data that is Inconsistent. `relation` compares the
- * generation of `a` with that of `b`, and is undefined if they are equal.
+ * As in DRBD, the disk states decide only between equal generations, so an Inconsistent disk never
+ * syncs from an older one. `relation` compares the generation of `a` with that of `b`, and is
+ * undefined if they are equal.
  */
 function chooseSource(
   a: Member,
@@ -103,8 +106,9 @@ function chooseSource(
   const isConsistentA = dataA.state !== 'Inconsistent'
   const isConsistentB = dataB.state !== 'Inconsistent'
   if (!isConsistentA && !isConsistentB) return undefined
+  if (relation === 'newer') return isConsistentA ? a : undefined
+  if (relation === 'older') return isConsistentB ? b : undefined
   if (isConsistentA !== isConsistentB) return isConsistentA ? a : b
-  if (relation) return relation === 'newer' ? a : b
   if (isUpToDate(a) !== isUpToDate(b)) return isUpToDate(a) ? a : b
   if (a.primary !== b.primary) return a.primary ? a : b
 
@@ -116,7 +120,7 @@ function chooseSource(
  * Queues a resync for `advanceResyncs` to start. Both ends get the union of their out-of-sync
  * bitmaps (`dirt`), and a target with blocks to copy becomes Inconsistent.
  */
-function beginSync(link: Link, source: Member, target: Member): void {
+function beginSync(group: ReplicaGroup, link: Link, source: Member, target: Member): void {
   const from = attachedMetadataOf(source)!
   const to = attachedMetadataOf(target)!
   const bitmap = mergeBitmaps(from, source, to, target)
@@ -127,7 +131,13 @@ function beginSync(link: Link, source: Member, target: Member): void {
 
   from.dirt.set(nodeOf(target), bitmap)
   to.dirt.set(nodeOf(source), { wholeBytes: bitmap.wholeBytes, blocks: new Set(bitmap.blocks) })
-  if (dirtyBlockBytes(bitmap) > 0) to.state = 'Inconsistent'
+
+  // Until the bitmaps are exchanged, the target's data is complete, but does not count as current.
+  if (awaitsBitmap(group, target)) {
+    if (to.state === 'UpToDate') to.state = 'Outdated'
+  } else if (dirtyBlockBytes(bitmap) > 0) {
+    to.state = 'Inconsistent'
+  }
 
   link.sync = { source, target, running: undefined }
 }
@@ -140,6 +150,10 @@ export function advanceResyncs(fabric: Fabric, group: ReplicaGroup, onChange: ()
     if (!sync) continue
 
     const bytes = dirtyBlockBytes(attachedMetadataOf(sync.source)?.dirt.get(nodeOf(sync.target)))
+    if (bytes > 0 && !awaitsBitmap(group, sync.target)) {
+      attachedMetadataOf(sync.target)!.state = 'Inconsistent'
+    }
+
     if (!mayRun(group, link)) {
       stopSync(fabric, link)
     } else if (bytes === 0) {
@@ -195,14 +209,6 @@ function mayRun(group: ReplicaGroup, link: Link): boolean {
   if (missesWrites(group, target)) return false
   return !activeLinks(group, target).some(
     (other) => other !== link && other.sync?.target === target && other.sync.running,
-  )
-}
-
-/** Whether writes are under way that began before the primary and this replica were connected. */
-function missesWrites(group: ReplicaGroup, target: Member): boolean {
-  return [...group.writes].some(
-    ({ primary, sent }) =>
-      sent && !sent.has(target) && linkBetween(group, primary, nodeOf(target))?.up,
   )
 }
 
@@ -316,6 +322,7 @@ function finishSync(group: ReplicaGroup, link: Link): void {
 
   to.ancestors.clear()
   for (const ancestor of from.ancestors) to.ancestors.add(ancestor)
+  target.hasFailedWrites &&= to.generation === from.generation
   to.generation = from.generation
   to.newestWrite = from.newestWrite
   to.state = from.state

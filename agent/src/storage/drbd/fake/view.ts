@@ -1,10 +1,10 @@
 /** Converts simulated DRBD state to the kernel state that the driver reads. */
 import type { DesiredPeer } from '@keelson/shared/model'
 import type { KernelPeer, KernelResource } from '../kernel/index.ts'
-import { peersToConnect } from '../render.ts'
 import { BLOCK_BYTES, dirtyBlockBytes } from './metadata.ts'
 import {
   attachedMetadataOf,
+  awaitsBitmap,
   type Fabric,
   ioSuspendReasons,
   type Link,
@@ -30,14 +30,19 @@ export function toKernelResource(
     forcesIoFailures: member.failsIo,
     device: {
       minor: config.minor,
-      disk: attachedMetadataOf(member)?.state ?? 'Diskless',
+      disk: diskStateOf(member),
       sizeBytes: attachedMetadataOf(member)?.sizeBytes ?? member.sizeBytes,
       quorum: isDrbd9 ? quorum : undefined,
       lowerPending: 0,
       upperPending: 0,
     },
-    peers: peersToConnect(config).map((peer) => viewPeer(fabric, group, member, peer)),
+    peers: config.replication.peers.map((peer) => viewPeer(fabric, group, member, peer)),
   }
+}
+
+function diskStateOf(member: Member): string {
+  const state = attachedMetadataOf(member)?.state ?? 'Diskless'
+  return state === 'UpToDate' && member.isUnproven ? 'Consistent' : state
 }
 
 function viewPeer(
@@ -83,8 +88,8 @@ function viewPeer(
     name,
     connection: 'Connected',
     role: peer.primary ? 'Primary' : 'Secondary',
-    disk: attachedMetadataOf(peer)?.state ?? 'Diskless',
-    replication: replicationOf(link, member),
+    disk: diskStateOf(peer),
+    replication: replicationOf(group, link, member),
     syncSuspended: [
       ...(member.syncPaused ? ['user'] : []),
       ...(peer.syncPaused ? ['peer'] : []),
@@ -102,11 +107,12 @@ function markedBytes(fabric: Fabric, group: ReplicaGroup, link: Link): number {
   return Math.max(0, outOfSyncBytes(fabric, link) - inFlightBytes)
 }
 
-function replicationOf({ sync, verify, ends }: Link, member: Member): string {
+function replicationOf(group: ReplicaGroup, { sync, verify, ends }: Link, member: Member): string {
   if (verify) return ends[0] === member ? 'VerifyS' : 'VerifyT'
   if (!sync) return 'Established'
 
   const isSource = sync.source === member
+  if (awaitsBitmap(group, sync.target)) return isSource ? 'WFBitMapS' : 'WFBitMapT'
   if (sync.running) return isSource ? 'SyncSource' : 'SyncTarget'
   return isSource ? 'PausedSyncS' : 'PausedSyncT'
 }

@@ -91,9 +91,9 @@ export function advanceWrites(fabric: Fabric, group: ReplicaGroup, onChange: () 
     const { primary } = pending
     const { onNoQuorum } = primary.config.replication
     const suspended = ioSuspendReasons(group, primary)
-    if (onNoQuorum === 'IOError' && !primary.quorum) {
+    if (primary.failsIo || (onNoQuorum === 'IOError' && !primary.quorum)) {
       reconcileSurvivors(group, pending)
-      pending.settle(new KeelsonError('UNAVAILABLE', 'input/output error: no quorum'))
+      pending.settle(new KeelsonError('UNAVAILABLE', 'input/output error: no quorum or no disk'))
       continue
     }
 
@@ -191,6 +191,21 @@ export function outdateOthers(
 
 const takesWrites = (peer: Member): boolean =>
   (attachedMetadataOf(peer)?.state ?? 'Outdated') !== 'Outdated'
+
+/** Has the effect of a write that leaves the first block as it is, and that completes at once. */
+export function rewriteFirstBlock(fabric: Fabric, group: ReplicaGroup, primary: Member): void {
+  const holders = [primary, ...connectedTo(group, primary).filter(takesWrites)]
+  beginGenerationIfPeerAbsent(fabric, group, primary)
+  outdateOthers(group, primary, new Set(holders))
+
+  const absent = primary.config.replication.peers.filter(
+    ({ node, role }) => role === 'Diskful' && !holders.some((holder) => nodeOf(holder) === node),
+  )
+
+  for (const data of holders.flatMap((holder) => attachedMetadataOf(holder) ?? [])) {
+    for (const { node } of absent) dirtyBlocksFor(data, node).blocks.add(0)
+  }
+}
 
 /** A write that some replica will miss begins a generation, so that it is known to be behind. */
 function beginGenerationIfPeerAbsent(fabric: Fabric, group: ReplicaGroup, primary: Member): void {

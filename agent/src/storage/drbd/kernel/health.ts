@@ -116,7 +116,9 @@ function mayRejectItsPeers({ device, peers, role }: KernelResource): boolean {
 
   // A primary or an accepted replica may owe its quorum to this node, and would not regain it.
   const connectedPeers = peers.filter(({ connection }) => connection === 'Connected')
-  return connectedPeers.every((peer) => peer.role === 'Secondary' && peer.disk === 'Consistent')
+  return connectedPeers.every(
+    (peer) => peer.role === 'Secondary' && (peer.isClient || peer.disk === 'Consistent'),
+  )
 }
 
 /**
@@ -175,7 +177,14 @@ function findPeerSymptom(
     const text = `is stuck in ${replication} with ${peerName}`
     // The bitmap that is exchanged grows with the volume.
     const tebibytes = Math.floor((device?.sizeBytes ?? 0) / 2 ** 40)
-    return { resource, text, ...reconnectIfSafe, graceMs: (1 + tebibytes) * MINUTE_MS }
+    const graceMs = (1 + tebibytes) * MINUTE_MS
+
+    // A frozen write blocks the exchange until quorum is turned off. A reconnect would then drop
+    // the bitmap, and leave the replicas different. Only the primary knows whether it is frozen.
+    const mayHoldWrite =
+      kernel.role === 'Primary' ? kernel.suspended.length > 0 : peer.role === 'Primary'
+
+    return { resource, text, ...(mayHoldWrite ? {} : reconnectIfSafe), graceMs }
   }
 
   // DRBD can fail to switch to another source, and then shows a pause without a reason.

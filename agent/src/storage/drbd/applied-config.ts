@@ -1,0 +1,30 @@
+/** Compares the peers and the quorum setting that the kernel has with the desired ones. Pure. */
+import { sameData } from '@keelson/shared/model'
+import type { ResourceMembership } from './driver.ts'
+import type { KernelResource } from './kernel/index.ts'
+import { isIsolatedPrimary } from './plan-role.ts'
+import { hasEnoughDisks, quorumSettingOf } from './quorum-setting.ts'
+import { peerRecordsOf, type ResourceRecord } from './records.ts'
+import type { DrbdProfile } from './versions.ts'
+
+/** See `ReplicationDriver.isConfigured`. */
+export function isConfigured(
+  desired: ResourceMembership,
+  profile: DrbdProfile,
+  record: ResourceRecord | undefined,
+  kernel: KernelResource | undefined,
+): boolean {
+  // A resource that is down neither writes nor accepts a peer.
+  if (kernel === undefined) return true
+  if (record === undefined || desired.replication.parked) return false
+
+  // A step clears these fields before it changes the kernel. It sets them again only after the
+  // event stream has caught up, so `kernel` is not older than the change.
+  const hasPeers = record.configHash !== '' && sameData(record.peers, peerRecordsOf(desired))
+  const setting = quorumSettingOf(desired.replication, profile)
+  if (!hasPeers || record.quorum !== setting) return false
+
+  // DRBD accepts a setting that a running primary cannot meet, but lets that primary write on.
+  const isWriting = kernel.role === 'Primary' && !isIsolatedPrimary(kernel)
+  return !isWriting || hasEnoughDisks(kernel, setting)
+}
