@@ -1,13 +1,19 @@
-/** Controller that times how long each VM has been without quorum, and then fails it over. */
+/**
+ * Controller that times how long each VM has been without quorum. Then it fails the VM over, or
+ * finishes its stop or deletion.
+ */
+import type { VirtualMachine } from '@keelson/shared/model'
 import {
   asOnHolderWithoutQuorum,
+  asStoppingOnOfflineNode,
   failoverDelayMs,
   hasStaleDiskCondition,
+  stopsWithoutQuorum,
   vmsWithoutQuorum,
 } from '../kinds/index.ts'
 import type { StateView } from '../state/index.ts'
 import { isolate, tryInspectRecord } from './isolation.ts'
-import { failOver, refreshVms, type VmDeps } from './vms.ts'
+import { failOver, finishStop, refreshVms, type VmDeps } from './vms.ts'
 
 /** The precision of the failover delay. */
 export const FAILOVER_PERIOD_MS = 500
@@ -51,15 +57,13 @@ export function createFailoverController(deps: VmDeps): () => Promise<void> {
     // The state may have changed while the VMs before this one were moved.
     if (!vm || outageId(state, name) !== outage.id) return
 
-    if (
-      now - outage.since < failoverDelayMs(state, asOnHolderWithoutQuorum(state, vm) ?? vm) ||
-      now < outage.retryAt
-    ) {
-      return
-    }
+    const isDue = now - outage.since >= failoverDelayMs(state, asOnFailedNode(state, vm))
+    if (!isDue || now < outage.retryAt) return
 
     outage.retryAt = now + RETRY_MS
-    await failOver(deps, { name, isOutvoted: true })
+
+    const release = asStoppingOnOfflineNode(state, vm) ? finishStop : failOver
+    await release(deps, { name, isOutvoted: true })
   }
 
   return async () => {
@@ -67,7 +71,8 @@ export function createFailoverController(deps: VmDeps): () => Promise<void> {
 
     // Monotonic time, because setting the clock forward must not shorten the delay.
     const now = clock.elapsed?.() ?? clock.now()
-    outages = new Map(vmsWithoutQuorum(state).map((name) => [name, currentOutage(name, now)]))
+    const names = [...vmsWithoutQuorum(state), ...stopsWithoutQuorum(state)]
+    outages = new Map(names.map((name) => [name, currentOutage(name, now)]))
 
     for (const [name, outage] of outages) {
       await isolate(deps, `vm/${name}`, () => failOverIfDue(name, outage, now))
@@ -75,10 +80,15 @@ export function createFailoverController(deps: VmDeps): () => Promise<void> {
   }
 }
 
+/** The VM with the node that has to be fenced, which may be one that it has left. */
+function asOnFailedNode(state: StateView, vm: VirtualMachine): VirtualMachine {
+  return asStoppingOnOfflineNode(state, vm) ?? asOnHolderWithoutQuorum(state, vm) ?? vm
+}
+
 /** Any contact with a coordinator restarts the node's countdown, so it must restart ours too. */
 function outageId(state: StateView, name: string): string {
   const vm = state.virtualMachines.get(name)!
-  const { meta, status } = asOnHolderWithoutQuorum(state, vm) ?? vm
+  const { meta, status } = asOnFailedNode(state, vm)
   const { offlineSince, phase } = state.nodes.get(status.node)?.status ?? {}
   return `${meta.uid} ${status.node} ${phase} ${offlineSince}`
 }

@@ -6,6 +6,7 @@ import {
   type Admission,
   hasStalePhase,
   nodesAwaitingVms,
+  stopsOnPoweredOffNodes,
   vmsNeedingFailover,
 } from '../kinds/index.ts'
 import { createSelection, type StateView } from '../state/index.ts'
@@ -31,7 +32,7 @@ const SEARCHES_PER_PASS = 500
 
 /**
  * Updates phases at once, and checks the slower placement rules round-robin. Reschedules VMs whose
- * node is confirmed off.
+ * node is confirmed off, or finishes their stop.
  */
 export function createVmController(deps: VmDeps): () => Promise<void> {
   const { admission, clock, pipeline } = deps
@@ -41,6 +42,10 @@ export function createVmController(deps: VmDeps): () => Promise<void> {
   let lookedUpTo: number | undefined
 
   return async () => {
+    for (const name of stopsOnPoweredOffNodes(state)) {
+      await isolate(deps, `vm/${name}`, () => finishStop(deps, { name, isOutvoted: false }))
+    }
+
     for (const name of searching(vmsNeedingFailover(state))) {
       await isolate(deps, `vm/${name}`, () => failOver(deps, { name, isOutvoted: false }))
     }
@@ -63,13 +68,27 @@ export function createVmController(deps: VmDeps): () => Promise<void> {
   }
 }
 
+/** A VM to take off its failed node. */
+interface Release {
+  readonly name: string
+  /** The node has been without quorum for the whole failover delay. */
+  readonly isOutvoted: boolean
+}
+
 /** Restarts a VM on another node. One that cannot move now is left for a later pass. */
-export async function failOver(
-  { admission, pipeline }: VmDeps,
-  move: { readonly name: string; readonly isOutvoted: boolean },
-): Promise<void> {
+export function failOver({ admission, pipeline }: VmDeps, release: Release): Promise<void> {
+  const command = admission.plain('MoveVirtualMachine', ACTOR, { ...release, toNode: '' })
+  return ignoreRefusal(pipeline.submit(command))
+}
+
+/** Finishes the stop or deletion of a VM, unless its node has returned meanwhile. */
+export function finishStop({ admission, pipeline }: VmDeps, release: Release): Promise<void> {
+  return ignoreRefusal(pipeline.submit(admission.plain('FinishVmStop', ACTOR, release)))
+}
+
+async function ignoreRefusal(submitted: Promise<unknown>): Promise<void> {
   try {
-    await pipeline.submit(admission.plain('MoveVirtualMachine', ACTOR, { ...move, toNode: '' }))
+    await submitted
   } catch (error) {
     const { code } = KeelsonError.from(error)
     if (code !== 'RESOURCE_EXHAUSTED' && code !== 'FAILED_PRECONDITION') throw error

@@ -6,6 +6,7 @@ import { keepsMajority, needsQuorum, type StateView } from '../../../state/index
 import { currentOffConfirmation } from '../../common/lookup.ts'
 import { findVmHold } from '../../common/vm-holds.ts'
 import { volumeOf } from '../../storage/volume/writers.ts'
+import { whyTiedToNode } from '../../vms/vm/pending-stop.ts'
 import { needsPlacement } from '../../vms/vm/phase.ts'
 import { placeExistingVm } from '../../vms/vm/place.ts'
 import { hasSelfFencing } from '../../vms/vm/quorum-failover.ts'
@@ -77,8 +78,9 @@ function whyNotMovable(state: StateView, vm: VirtualMachine): string | undefined
   const { meta, spec, status } = vm
   if (meta.deletionRequestedAt !== undefined) return 'it is being deleted'
   if (!needsPlacement(spec)) return 'it is being stopped'
-  if (spec.rules.pinned) return 'it is pinned to its node'
-  if (spec.evictionPolicy === 'Block') return 'its eviction policy is Block'
+
+  const tie = whyTiedToNode(vm)
+  if (tie) return tie
 
   // `engine` is set once libvirt or KubeVirt has reported on the VM.
   if (status.engine) return undefined

@@ -17,6 +17,7 @@ import {
   whyWaitsForQuorum,
 } from './lost-quorum.ts'
 import { whyNotLiveMigratable } from './migratability.ts'
+import { asStoppingOnOfflineNode, awaitsStop, whyTiedToNode } from './pending-stop.ts'
 import { whyNoQuorumFailover } from './quorum-failover.ts'
 
 type DerivedCondition = Omit<Condition, 'lastTransitionAt'>
@@ -43,9 +44,10 @@ export function engineConditions(
   }
 
   // An offline node or a storage problem takes precedence over what the engine reports.
+  const onOfflineNode = phase === 'Stopped' ? undefined : asStoppingOnOfflineNode(state, vm)
   const ready =
-    phase === 'Unknown'
-      ? nodeOfflineCondition(state, vm)
+    phase === 'Unknown' || onOfflineNode
+      ? nodeOfflineCondition(state, onOfflineNode ?? vm)
       : (noQuorumCondition(state, vm) ??
         diskUnavailableCondition(state, vm, phase) ??
         readyCondition(engine, node, phase))
@@ -59,7 +61,7 @@ const PAUSED_MESSAGE = /(^|: )paused /
 
 /**
  * The Ready condition of a VM whose node is offline. Unless the node is confirmed to be powered
- * off, the message says when the VM can fail over automatically, or why it cannot.
+ * off, the message says when the VM can fail over or finish stopping, or why it cannot.
  */
 function nodeOfflineCondition(state: StateView, vm: VirtualMachine): DerivedCondition {
   const { node } = vm.status
@@ -68,13 +70,21 @@ function nodeOfflineCondition(state: StateView, vm: VirtualMachine): DerivedCond
   return { type: 'Ready', status: 'Unknown', reason: 'NodeOffline', message }
 }
 
-/** Continues the message "NODE is offline" with when the VM can fail over, or why it cannot. */
+/** Continues the message "NODE is offline" with what the VM waits for. */
 function failoverOutlook(state: StateView, vm: VirtualMachine): string {
   const { node } = vm.status
   const obstacle = whyNoQuorumFailover(state, vm)
-  return obstacle
-    ? ` and may still run it: ${obstacle}; if it is off: keelson node confirm-off ${node}`
-    : ` and has lost quorum: the VM can fail over after ${failoverDelayMs(state, vm) / 1_000} s`
+  if (obstacle) {
+    return ` and may still run it: ${obstacle}; if it is off: keelson node confirm-off ${node}`
+  }
+
+  const delay = `${failoverDelayMs(state, vm) / 1_000} s`
+  if (awaitsStop(vm)) return ` and has lost quorum: the VM counts as stopped after ${delay}`
+
+  const tie = whyTiedToNode(vm)
+  return tie
+    ? ` and has lost quorum: the VM waits for it, because ${tie}`
+    : ` and has lost quorum: the VM can fail over after ${delay}`
 }
 
 /**

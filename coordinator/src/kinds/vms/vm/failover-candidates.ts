@@ -3,7 +3,7 @@ import type { Node, VirtualMachine } from '@keelson/shared/model'
 import { createSelection, type StateView } from '../../../state/index.ts'
 import { currentOffConfirmation } from '../../common/lookup.ts'
 import { canRestartOnQuorateNode, showsNoQuorum } from './lost-quorum.ts'
-import { needsPlacement } from './phase.ts'
+import { isHaltedOrDeleted, whyTiedToNode } from './pending-stop.ts'
 import { asOnHolderWithoutQuorum, whyNoQuorumFailover } from './quorum-failover.ts'
 import { nodesForStrandedVm } from './stranded.ts'
 
@@ -61,14 +61,8 @@ const vmsOnOfflineNodes = createSelection(
 )
 
 /** Whether an engine has the VM, the VM should run, and its spec lets it leave its node. */
-function mayFailOver({ meta, spec, status }: VirtualMachine): boolean {
-  return (
-    status.engine !== undefined &&
-    needsPlacement(spec) &&
-    meta.deletionRequestedAt === undefined &&
-    !spec.rules.pinned &&
-    spec.evictionPolicy !== 'Block'
-  )
+function mayFailOver(vm: VirtualMachine): boolean {
+  return vm.status.engine !== undefined && !isHaltedOrDeleted(vm) && !whyTiedToNode(vm)
 }
 
 function candidatesByPriority(vms: readonly VirtualMachine[]): string[] {

@@ -12,6 +12,7 @@ import { defineKind } from '../../kind.ts'
 import { decideCreateVirtualMachine } from './create.ts'
 import { decideDeleteVirtualMachine } from './delete.ts'
 import { decideReportKubeVirt } from './engine-setting.ts'
+import { decideFinishVmStop } from './fenced-stop.ts'
 import { decideMoveVirtualMachine } from './migration.ts'
 import { onNodes } from './on-nodes.ts'
 import { decideRecordPasswordReset } from './password.ts'
@@ -84,6 +85,11 @@ declare module '../../common/command.ts' {
       /** Does not wait for the engine, and also deletes a VM that Kubernetes manages. */
       readonly force?: boolean
     }
+    readonly FinishVmStop: {
+      readonly name: string
+      /** The VM's node has been without quorum on its volumes for the whole failover delay. */
+      readonly isOutvoted: boolean
+    }
     readonly ReportVirtualMachine: {
       readonly name: string
       /** Absent if the engine has removed the VM. */
@@ -105,6 +111,7 @@ export const virtualMachine = defineKind({
     PowerVirtualMachine: decidePowerVirtualMachine,
     MoveVirtualMachine: decideMoveVirtualMachine,
     DeleteVirtualMachine: decideDeleteVirtualMachine,
+    FinishVmStop: decideFinishVmStop,
     ReportVirtualMachine: decideReportVirtualMachine,
     RecordPasswordReset: decideRecordPasswordReset,
     RefreshVirtualMachines: decideRefreshVirtualMachines,

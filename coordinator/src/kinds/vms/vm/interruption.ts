@@ -20,6 +20,7 @@ import { isAssigned } from '../../storage/volume/deferred-detach.ts'
 import { requireSeedFits } from '../cloud-init/index.ts'
 import { isActiveOnNode, needsPlacement } from './phase.ts'
 import { withDerivedStatus, withoutPlacement } from './place.ts'
+import { mayHoldVm } from './possible-guests.ts'
 import { decideUpdateVirtualMachine } from './update.ts'
 
 type VmChange = Pick<CommandOf<'UpdateVirtualMachine'>, 'graceSeconds' | 'runPolicy' | 'spec'>
@@ -49,11 +50,14 @@ export function updateKeepingNode(draft: Draft, name: string, change: VmChange):
   return draft.get('virtualMachine', name)!
 }
 
-/** Whether the guest has stopped, and its node has removed the domain. */
+/** Whether the guest has stopped, and its node has removed the domain or is fenced. */
 export function hasLeftNode(state: StateView, vm: VmRecord): boolean {
-  const { lastNode = '', node } = vm.status
+  const { engine, lastNode = '', node } = vm.status
   if (node !== '' && isActiveOnNode(vm)) return false
-  return !isAssigned(state, vm.meta.name, node || lastNode)
+
+  // A fenced node keeps its assignment. The engine's report goes when the volumes are released.
+  const isOnNode = engine ? isAssigned : mayHoldVm
+  return !isOnNode(state, vm.meta.name, node || lastNode)
 }
 
 /**

@@ -18,6 +18,7 @@ import type { Report } from '../../common/on-nodes.ts'
 import { isReplicated } from '../../storage/volume/attach.ts'
 import { liveMigrationTarget } from './migratability.ts'
 import { endMigration } from './migration.ts'
+import { mayHoldVm } from './possible-guests.ts'
 
 /**
  * The fields of the VM's desired state on `node` that give the node its role in a migration or
@@ -102,22 +103,6 @@ function holderOf(
 /** The first node, other than the assignment's own node, that may still run the VM. */
 function findHolder(state: StateView, { name, node }: AssignmentRecord): string | undefined {
   return state.nodes.sortedIds().find((other) => other !== node && mayHoldVm(state, name, other))
-}
-
-/**
- * Whether a node may still run the VM: it was sent the VM, has not confirmed its removal, and is
- * not fenced. A node is fenced if it is confirmed to be powered off, or has been without quorum for
- * the whole failover delay (`isOutvoted`).
- */
-export function mayHoldVm(state: StateView, name: string, node: string): boolean {
-  const id = assignmentRecordId(node, { kind: 'machine', name })
-  const assignment = state.table('hostItem').get(id)
-
-  return (
-    assignment !== undefined &&
-    !assignment.isOutvoted &&
-    currentOffConfirmation(state.nodes.get(node)) === undefined
-  )
 }
 
 /**

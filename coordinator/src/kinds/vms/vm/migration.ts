@@ -379,7 +379,7 @@ function startMigration(draft: Draft, vm: VmRecord, placement: VmPlacement): Sta
  * Marks the VM's unreachable node as fenced by loss of quorum (`isOutvoted`). The VM's next node
  * can then start it without waiting for the old node to confirm that the guest is gone.
  */
-function recordQuorumLoss(draft: Draft, vm: VirtualMachine): void {
+export function recordQuorumLoss(draft: Draft, vm: VirtualMachine): void {
   const { name } = vm.meta
   const { node } = vm.status
   const id = assignmentRecordId(node, { kind: 'machine', name })

@@ -8,6 +8,8 @@ import type {
 import type { PowerState, StateView } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
 import { isWithheld } from '../../common/vm-holds.ts'
+import { LIBVIRT } from './libvirt.ts'
+import { mayHoldVm } from './possible-guests.ts'
 
 /** Whether the run policy requires a node and a reservation. */
 export function needsPlacement({ runPolicy }: Pick<VirtualMachineSpec, 'runPolicy'>): boolean {
@@ -83,12 +85,19 @@ export function vmPhase(state: StateView, vm: VirtualMachine): VirtualMachinePha
   // An operation has halted the VM, and keeps its reservation.
   const isHalted = !needsPlacement(spec)
   if (isHalted && !isActiveOnNode(vm)) return 'Stopped'
-  if (!isOnline(state, node)) return 'Unknown'
+  if (!isOnline(state, node)) return isOffOnFencedNode(state, vm) ? 'Stopped' : 'Unknown'
 
   // A halted VM keeps its node until the guest has stopped.
   if (isHalted) return 'Stopping'
   if (!engine) return spec.runPolicy === 'Manual' ? 'Stopped' : 'Starting'
   return enginePhase(vm, engine)
+}
+
+/** Whether the VM is stopped, and its offline node cannot run a guest that nobody knows of. */
+function isOffOnFencedNode(state: StateView, vm: VirtualMachine): boolean {
+  const { engine, node } = vm.status
+  const isStopped = engine?.name === LIBVIRT && engine.phase === 'Stopped'
+  return isStopped && isOff(powerStateOf(vm)) && !mayHoldVm(state, vm.meta.name, node)
 }
 
 /** The phase that the engine reports, adjusted for a pending failover, migration or restart. */

@@ -7,9 +7,10 @@ import { currentOffConfirmation, isOnline } from '../../common/lookup.ts'
 import { refuseOccupied } from '../../common/refuse.ts'
 import { vmsWithoutQuorum } from './failover-candidates.ts'
 import { failoverDelayMs } from './failover-delay.ts'
+import { stopsWithoutQuorum } from './fenced-stop.ts'
 import { LIBVIRT } from './libvirt.ts'
-import { mayHoldVm } from './live-migration.ts'
 import { isActiveOnNode } from './phase.ts'
+import { mayHoldVm } from './possible-guests.ts'
 import { whyNoQuorumFailover } from './quorum-failover.ts'
 
 /**
@@ -64,9 +65,11 @@ function describeMissingEvidence(state: StateView, name: string, node: string): 
   const vm = state.virtualMachines.get(name)
   if (vm?.status.node !== node) return [confirm]
 
-  if (vmsWithoutQuorum(state).includes(name)) {
+  const isStopping = stopsWithoutQuorum(state).includes(name)
+  if (isStopping || vmsWithoutQuorum(state).includes(name)) {
+    const outcome = isStopping ? 'counts as stopped' : 'has failed over'
     const seconds = failoverDelayMs(state, vm) / 1_000
-    const wait = `try again after the VM has failed over, which takes ${seconds} s without quorum`
+    const wait = `try again after the VM ${outcome}, which takes ${seconds} s without quorum`
     return [wait, confirm]
   }
 
