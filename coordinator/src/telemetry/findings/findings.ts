@@ -10,6 +10,7 @@ import { backupFindings } from './backups.ts'
 import { type ExplainedGroup, explainFindings } from './causes.ts'
 import { type ControlPlaneStatus, clusterFindings } from './cluster.ts'
 import { convergenceFindings } from './convergence.ts'
+import { drbdVersionFinding } from './drbd-versions.ts'
 import { clockFinding, storeDiskFindings } from './hosts.ts'
 import { sharedImageFinding } from './images.ts'
 import { invalidRecords } from './invalid-records.ts'
@@ -69,6 +70,7 @@ export function findingsOf(state: StateView, around: ControlPlaneStatus): readon
     appFinding(around.unreadyApps, around.now),
     ...tenantFindings(state),
     ...oldAgentFindings(state),
+    drbdVersionFinding(state),
     sharedImageFinding(state),
     ...recoveryFindings(state),
     overdueMaintenance(state, around.now),
