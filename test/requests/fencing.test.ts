@@ -111,6 +111,19 @@ describe('automatic fencing', () => {
     expect(cluster.problems).toEqual([])
   })
 
+  it.each([0, 1, 2])('restarts a VM within 20 s, with a fault after %d s', async (offset) => {
+    await using scene = await startScene()
+    const { cluster, home, peer } = scene
+    scene.addFencer('f1', { delaySeconds: 5 })
+    await cluster.wait(2 + offset)
+
+    const failedAt = cluster.clock.now()
+    const { guests } = cluster.agents.find(({ node }) => node === peer)!
+    scene.hang(home)
+    while (guests.size === 0 && cluster.clock.now() < failedAt + 30_000) await cluster.wait(1)
+    expect(cluster.clock.now() - failedAt).toBeLessThan(20_000)
+  })
+
   it.each<[string, (scene: Scene, fencer: FakeFencer) => unknown]>([
     ['more than a third', (scene) => scene.hang('n3')],
     [

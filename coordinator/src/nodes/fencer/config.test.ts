@@ -21,7 +21,7 @@ it.each(['utf8', 'utf16le'] as const)(
   async (encoding) => {
     const text = `\uFEFF${withSetting('password: 007').replaceAll('\n', '\r\n')}`
     expect(await read(Buffer.from(text, encoding))).toMatchObject([
-      { node: 'n1', username: 'fencer', password: '007', automatic: true, delaySeconds: 10 },
+      { node: 'n1', username: 'fencer', password: '007', automatic: true, delaySeconds: 5 },
     ])
   },
 )

@@ -153,7 +153,7 @@ function readBmc(node: string, values: Mapping, directory: string): Bmc {
     identifyBy: choice('identifyBy', 'uuid', 'serial'),
     automatic: choice('automatic', 'true', 'false') === 'true',
     // Nodes that fail together go Offline a few seconds apart, and must all count for the limit.
-    delaySeconds: integer('delaySeconds', 10, 5, 3_600),
+    delaySeconds: integer('delaySeconds', 5, 5, 3_600),
     cipher: integer('cipher', 3, 1, 17),
     caFile: values.caFile ? resolve(directory, text('caFile')) : undefined,
     verifyTls: choice('verifyTls', 'true', 'false') === 'true',
