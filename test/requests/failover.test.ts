@@ -5,6 +5,8 @@ import { startCluster } from './cluster.ts'
 import { vm } from './examples.ts'
 
 const AGENT_ONLY = ['machine-watchdog']
+/** The default capabilities below are those of an agent of 0.5.0. */
+const CURRENT = [...AGENT_ONLY, 'watchdog-service', 'early-countdown']
 
 /** Runs VM "web" on one of three nodes, each of which has a replica of its disk. */
 async function startScene({
@@ -65,7 +67,8 @@ type Scene = Awaited<ReturnType<typeof startScene>>
 
 describe('on an offline node', () => {
   it.each([
-    ['by default', 30, {}],
+    ['by default', 26.5, { capabilities: CURRENT }],
+    ['with an agent of 0.5.0', 30, {}],
     ['without the watchdog service, as on Talos', 60, { capabilities: AGENT_ONLY }],
     ['if DRBD pings rarely', 42.5, { replication: { options: { 'net.ping-int': '10' } } }],
   ])('a VM fails over %s after %d s', async (_, seconds, options) => {
@@ -91,6 +94,25 @@ describe('on an offline node', () => {
       for (const value of missed) await scene.setDelay(value)
 
       scene.cutReplication()
+      await scene.expectFailoverAfter(seconds)
+    },
+  )
+
+  it.each([
+    { agent: 'a current agent', setting: '30s', seconds: 20 },
+    { agent: 'a current agent', setting: '90s', seconds: 79 },
+    { agent: 'a current agent', setting: '15s', seconds: 15 },
+    { agent: 'an agent of 0.5.0', setting: '30s', seconds: 30 },
+  ])(
+    'with $agent and the setting $setting, a VM that lost quorum first fails over $seconds s after its node is Offline',
+    async ({ agent, seconds, setting }) => {
+      const scene = await startScene(agent === 'a current agent' ? { capabilities: CURRENT } : {})
+      await scene.setDelay(setting)
+      scene.cutReplication()
+      await scene.cluster.wait(4)
+
+      scene.home.disconnect()
+      while (scene.status().phase !== 'Unknown') await scene.cluster.wait(1)
       await scene.expectFailoverAfter(seconds)
     },
   )

@@ -138,6 +138,7 @@ describe('an agent', () => {
       'machine-move',
       'tpm',
       'machine-watchdog',
+      'early-countdown',
       'watchdog-service',
       'backupJob',
       'wireguard',

@@ -1,5 +1,6 @@
 /** The VM driver: runs the node's VMs with libvirt. */
 
+import { EARLY_COUNTDOWN_CAPABILITY } from '@keelson/shared/node-items'
 import type { DriverContext, ItemDriver, TrackedItem } from '../reconcile/index.ts'
 import { isDiskCopyStep, performDiskCopy } from './disk-copy/index.ts'
 import { inspectVm, type SharedDomainSettings, type TrackedVm, type VmStep } from './inspect.ts'
@@ -96,6 +97,7 @@ export function createVmDriver(
       ...(hypervisor.isAvailable ? ['machine'] : []),
       LIVE_MIGRATION_CAPABILITY,
       WATCHDOG_CAPABILITY,
+      EARLY_COUNTDOWN_CAPABILITY,
       // The node's default machine type, once it is known.
       ...hypervisor.machineTypes.slice(0, 1),
       ...(hypervisor.hasTpm ? [TPM_CAPABILITY] : []),

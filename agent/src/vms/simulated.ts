@@ -4,6 +4,7 @@
  */
 import {
   type DiskCopyStatus,
+  EARLY_COUNTDOWN_CAPABILITY,
   type ItemReport,
   type VmState,
   WATCHDOG_SERVICE_CAPABILITY,
@@ -155,6 +156,7 @@ export function simulateVms({ clock, cluster, wake }: DriverContext): BatchDrive
       LIVE_MIGRATION_CAPABILITY,
       TPM_CAPABILITY,
       WATCHDOG_CAPABILITY,
+      EARLY_COUNTDOWN_CAPABILITY,
       WATCHDOG_SERVICE_CAPABILITY,
     ],
     accept(items) {

@@ -7,7 +7,9 @@ import {
   asOnHolderWithoutQuorum,
   asStoppingOnOfflineNode,
   failoverDelayMs,
+  failoverHeadStartMs,
   hasStaleDiskCondition,
+  isCutOffFromPeers,
   stopsWithoutQuorum,
   vmsWithoutQuorum,
 } from '../kinds/index.ts'
@@ -34,10 +36,28 @@ export function createFailoverController(deps: VmDeps): () => Promise<void> {
   const { state } = deps.pipeline
   const changedVolumes = state.table('volume').follow?.() ?? new Set<string>()
   let outages = new Map<string, Outage>()
+  /** By VM, since when the peers of its node have lost that node, which may still be Online. */
+  const cutOff = new Map<string, { readonly node: string; readonly since: number }>()
 
-  async function refreshReadiness(): Promise<void> {
+  // Monotonic time, because setting the clock forward must not shorten the delay.
+  const elapsed = (): number => clock.elapsed?.() ?? clock.now()
+
+  function trackCutOff(name: string): void {
+    const vm = state.virtualMachines.get(name)
+    if (!vm || !isCutOffFromPeers(state, vm)) {
+      cutOff.delete(name)
+    } else if (cutOff.get(name)?.node !== vm.status.node) {
+      cutOff.set(name, { node: vm.status.node, since: elapsed() })
+    }
+  }
+
+  async function followVolumes(): Promise<void> {
     const users = new Set([...changedVolumes].flatMap((name) => [...state.nodeIndex.vmsOf(name)]))
     changedVolumes.clear()
+
+    for (const name of new Set([...users, ...cutOff.keys()])) {
+      tryInspectRecord(deps, `vm/${name}`, () => trackCutOff(name))
+    }
 
     const stale = [...users].filter((name) =>
       tryInspectRecord(deps, `vm/${name}`, () => hasStaleDiskCondition(state, name)),
@@ -49,7 +69,13 @@ export function createFailoverController(deps: VmDeps): () => Promise<void> {
   function currentOutage(name: string, now: number): Outage {
     const id = outageId(state, name)
     const known = outages.get(name)
-    return known?.id === id ? known : { id, since: now, retryAt: now }
+    if (known?.id === id) return known
+
+    // The node's countdown began when it lost its peers, which is usually before it was Offline.
+    const vm = asOnFailedNode(state, state.virtualMachines.get(name)!)
+    const lost = cutOff.get(name)
+    const cutOffAt = lost?.node === vm.status.node ? lost.since : now
+    return { id, since: Math.max(cutOffAt, now - failoverHeadStartMs(state, vm)), retryAt: now }
   }
 
   async function failOverIfDue(name: string, outage: Outage, now: number): Promise<void> {
@@ -67,10 +93,9 @@ export function createFailoverController(deps: VmDeps): () => Promise<void> {
   }
 
   return async () => {
-    await refreshReadiness()
+    await followVolumes()
 
-    // Monotonic time, because setting the clock forward must not shorten the delay.
-    const now = clock.elapsed?.() ?? clock.now()
+    const now = elapsed()
     const names = [...vmsWithoutQuorum(state), ...stopsWithoutQuorum(state)]
     outages = new Map(names.map((name) => [name, currentOutage(name, now)]))
 
@@ -85,7 +110,7 @@ function asOnFailedNode(state: StateView, vm: VirtualMachine): VirtualMachine {
   return asStoppingOnOfflineNode(state, vm) ?? asOnHolderWithoutQuorum(state, vm) ?? vm
 }
 
-/** Any contact with a coordinator restarts the node's countdown, so it must restart ours too. */
+/** Any contact with a coordinator sets the node's countdown back, so it must restart ours. */
 function outageId(state: StateView, name: string): string {
   const vm = state.virtualMachines.get(name)!
   const { meta, status } = asOnFailedNode(state, vm)

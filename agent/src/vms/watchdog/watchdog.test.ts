@@ -74,7 +74,7 @@ it.each<[string, Phase[]]>([
     'the agent restarts while the VM waits for quorum',
     [
       [60, 'connected', 'no quorum'],
-      [10, 'restarted', 'no quorum'],
+      [8, 'restarted', 'no quorum'],
       [60, 'connected', 'no quorum'],
     ],
   ],
@@ -104,6 +104,32 @@ it.each<[string, Phase[], number]>([
       [19, 'dead', 'no quorum'],
     ],
     21,
+  ],
+  [
+    'the node notices the loss of its session later than that of quorum',
+    [
+      [5, 'connected', 'quorum'],
+      [8, 'connected', 'no quorum'],
+      [30, 'disconnected', 'no quorum'],
+    ],
+    25,
+  ],
+  [
+    'the coordinator is lost long after quorum',
+    [
+      [60, 'connected', 'no quorum'],
+      [30, 'disconnected', 'no quorum'],
+    ],
+    70,
+  ],
+  [
+    'quorum returns only for a moment before the coordinator is lost',
+    [
+      [58, 'connected', 'no quorum'],
+      [2, 'connected', 'quorum'],
+      [30, 'disconnected', 'no quorum'],
+    ],
+    70,
   ],
   ['the agent keeps restarting', [[30, 'restarted', 'no quorum']], 20],
   [

@@ -1,9 +1,10 @@
 /**
- * The rule of self-fencing: a VM is killed when, for its whole timeout, its node has had neither a
- * coordinator nor quorum on all of the VM's volumes. Either one rules out a failover without this
- * node's cooperation, so neither a control plane outage nor a dead agent stops a VM.
+ * The rule of self-fencing: a VM is killed when one of its volumes has had no quorum for the whole
+ * timeout, and the node has had no coordinator for the later part of it. Either one rules out a
+ * failover without this node's cooperation, so neither a control plane outage nor a dead agent
+ * stops a VM.
  */
-import { WATCHDOG_TICK_MS } from '@keelson/shared/node-items'
+import { countdownLeadMs, WATCHDOG_TICK_MS } from '@keelson/shared/node-items'
 import type { Timer } from '@keelson/shared/runtime'
 import type { Environment } from '../../reconcile/index.ts'
 
@@ -41,23 +42,21 @@ export interface Watchdog {
 
 interface Countdown {
   vm: LeasedVm
-  /** When the node last had quorum or a coordinator. */
+  /** When the node last had quorum, or its last coordinator contact less the lead if later. */
   safeAt: number
-  /** Set from a loss of quorum until the next renewal, with the time at which quorum returned. */
+  /** Set from a loss of quorum until it is stable again, with the time at which quorum returned. */
   outage?: { returnedAt?: number } | undefined
   state: 'Counting' | 'Killing' | 'Dead'
 }
-
-/** A lease of this age has missed a renewal. Until then, the kernel is not queried. */
-const STALE_MS = 2 * WATCHDOG_TICK_MS
 
 /** The coordinator can miss a shorter return of quorum, and go on counting toward a failover. */
 const STABLE_MS = 3 * WATCHDOG_TICK_MS
 
 /**
  * Starts the self-fencing loop. Each VM in the agent's lease has a countdown, which restarts
- * whenever the node has a coordinator, or DRBD quorum on all of the VM's volumes. When a countdown
- * expires, the VM is killed, because the cluster may be about to restart it on another node.
+ * whenever the node has DRBD quorum on all of the VM's volumes, and stands at `countdownLeadMs`
+ * while it has only a coordinator. When a countdown expires, the VM is killed, because the cluster
+ * may be about to restart it on another node.
  */
 export function startWatchdog(options: WatchdogOptions): Watchdog {
   const { clock, kill, log, now, readLease, volumesWithoutQuorum } = options
@@ -81,7 +80,7 @@ export function startWatchdog(options: WatchdogOptions): Watchdog {
       // countdown, as after a watchdog restart, runs from the time at which the lease was written.
       const countdown = previous.get(vm.uid) ?? { vm, safeAt: writtenAt, state: 'Counting' }
       countdown.vm = vm
-      if (connectedAt !== undefined) renew(countdown, connectedAt)
+      if (connectedAt !== undefined) renew(countdown, connectedAt - countdownLeadMs(vm.timeoutMs))
 
       countdowns.set(vm.uid, countdown)
     }
@@ -124,8 +123,7 @@ export function startWatchdog(options: WatchdogOptions): Watchdog {
   }
 
   /**
-   * Whether the VM must be killed now, because its timeout has passed since the node last had
-   * quorum or a coordinator (`safeAt`).
+   * Whether the VM must be killed now, because its timeout has passed since `safeAt`.
    */
   function shouldFence({ outage, safeAt, state, vm }: Countdown): boolean {
     // Quorum has just returned, but renews the countdown only once it has lasted for `STABLE_MS`.
@@ -157,16 +155,15 @@ export function startWatchdog(options: WatchdogOptions): Watchdog {
   }
 
   /**
-   * One pass of the watchdog: reads the agent's lease and, unless that shows a recent coordinator
-   * contact, checks DRBD quorum and kills the VMs whose countdowns have expired.
+   * One pass of the watchdog: reads the agent's lease, checks DRBD quorum and kills the VMs whose
+   * countdowns have expired. It checks even with a coordinator, to learn when quorum was lost.
    */
   async function tick(): Promise<void> {
     // If the lease is unreadable, the countdowns of the previous lease continue.
     const lease = readLease()
     if (lease) applyLease(lease)
 
-    const isConnected = lease?.connectedAt !== undefined && now() - lease.connectedAt < STALE_MS
-    if (isConnected || countdowns.size === 0) return
+    if (countdowns.size === 0) return
 
     await checkQuorum()
 
@@ -201,6 +198,7 @@ function renewOnceStable(countdown: Countdown, at: number): void {
     if (at - outage.returnedAt < STABLE_MS) return
   }
 
+  countdown.outage = undefined
   renew(countdown, at)
 }
 
@@ -209,6 +207,5 @@ function renew(countdown: Countdown, at: number): void {
   if (at <= countdown.safeAt) return
 
   countdown.safeAt = at
-  countdown.outage = undefined
   countdown.state = 'Counting'
 }
