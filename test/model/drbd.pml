@@ -1,81 +1,153 @@
 /*
- * The world that the rule has to cope with: one volume on DRBD 9, its agents and the network.
+ * The world that the rule has to cope with: one volume on DRBD 9, and the invariants.
  *
- * A is attached at the start, and is the node that can be lost. C is the third data replica or the
- * tiebreaker. D is the target of the move, which starts empty.
+ * Links have no state. At each step, any two nodes that are configured as peers may be connected or
+ * not. A node that is lost takes no steps for a while, and returns with its old desired state.
  */
-#include "sets.pml"
 
-byte diskful;        /* all nodes but the tiebreaker */
-byte side;           /* the nodes on one side of the network partition */
-byte poweredOff;
-byte configured[4];  /* the voters in each node's DRBD configuration */
-byte links[4];       /* each node and its connected peers */
-byte quorate = ABC;
+/* Each node's DRBD configuration. */
+byte peers[4];  /* with the node itself, unless it is down */
+byte copies[4]; /* the UpToDate disks that a primary's write needs; 0 with quorum off */
 byte primary;
-byte idle;           /* the end of a live migration that has no running guest */
-byte complete;       /* UpToDate, as opposed to Inconsistent */
-byte hasAllWrites;   /* the truth, which neither DRBD nor the coordinator knows */
-byte unreported;     /* nodes with a change that the coordinator has not heard of */
-byte gap;            /* nodes with a change that it will never hear of */
+byte deferred;  /* primaries whose restored quorum has not taken effect */
 
-hidden byte node, peer, connected, voters, absent, hasQuorum, barred;
+/* The disks. A write that misses a disk begins a generation, and an empty disk has generation 0. */
+byte generation[4];
+byte upToDate;
+byte failed;
 
-#define CONNECTS(m, n) (IN(side, m) == IN(side, n) && !IN(poweredOff, m) && !IN(poweredOff, n) && \
-                        IN(configured[m], m) && IN(configured[m], n) && \
-                        IN(configured[n], n) && IN(configured[n], m))
+/* A primary without a disk. */
+byte exposed; /* the generation that it has written, which it forgets when it reboots */
+byte sources; /* the replicas beside which its agent may promote it */
 
-/* Follows calc_quorum() in DRBD's drbd_state.c. An empty replica votes like any other. */
-inline computeQuorum(n) {
-  voters = configured[n] & diskful;
-  absent = voters & ~connected;
+/* The truth, which neither DRBD nor the coordinator knows. */
+byte newest = 1; /* the generation with every acknowledged write */
+byte guests;     /* the nodes with a running guest */
+byte owner;      /* the node whose guest was started last */
 
-  hasQuorum = MAJORITY(connected, voters) ||
-    /* A tiebreaker keeps quorum, but never grants it. */
-    (IN(quorate, n) && 2 * SIZE(absent) == SIZE(voters) && (connected & ~diskful)) ||
-    /* Nodes that left earlier lose their votes, unless they could form a majority. */
-    (IN(quorate, n) && !(absent & links[n]) && !MAJORITY(absent, voters));
+/* The invariants. Each has a variable, so that Spin names the one that is broken. */
+bool oneWriter = true, enoughDisks = true, hasAllWrites = true, keepsLastCopy = true;
+bool checks_oneWriter, checks_enoughDisks, checks_hasAllWrites, checks_keepsLastCopy;
+#define CHECK(invariant, condition) \
+  invariant = (condition) || !checks_##invariant; assert(invariant)
 
-  hasQuorum = hasQuorum && IN(voters, n) && !IN(poweredOff, n)
+#define LINKED(m, n)          (IN(peers[m], n) & IN(peers[n], m))
+#define HAS_GENERATION(m, g)  (generation[m] == (g))
+#define IS_NOT_NEWER(m, n)    (generation[m] <= generation[n])
+#define DISKLESS              (remote | failed)
+#define DATA_OF(n)            (IN(DISKLESS, n) -> exposed : generation[n])
+#define WITH_GENERATION(g)    (upToDate & THOSE(HAS_GENERATION, g))
+#define IN_SYNC_WITH(n)       (THOSE(LINKED, n) & WITH_GENERATION(DATA_OF(n)))
+#define INCONSISTENT          (ALL & ~upToDate & ~DISKLESS)
+
+/* Disk states decide only between equal generations, so an empty disk syncs from a stale one. */
+#define CAN_SYNC(n, source) \
+  (n != source && LINKED(n, source) && IN(upToDate, source) && IS_NOT_NEWER(n, source))
+
+/* A resync between equal generations follows a crash or a write that was not acknowledged. */
+inline startResync(n, source) {
+  SIZE(replicas & INCONSISTENT) < resyncs && IN(upToDate & ~primary, n) && CAN_SYNC(n, source) ->
+  REMOVE(upToDate, n);
+  printf("%c starts to resync from %c\n", 'A' + n, 'A' + source)
 }
 
-/* Connected replicas with complete data compare generations, and the older one resyncs. */
-inline resync() {
-  EACH(peer) {
-    EACH(node) {
-      WHEN(IN(complete, node) && (links[node] & hasAllWrites)) ADD(hasAllWrites, node) END
-    }
-  }
+inline finishResync(n, source) {
+  !IN(DISKLESS, n) && CAN_SYNC(n, source) && !IN(WITH_GENERATION(generation[source]), n) ->
+  generation[n] = generation[source];
+  ADD(upToDate, n);
+  printf("%c has resynced from %c\n", 'A' + n, 'A' + source)
 }
 
-/* Derives connections and quorum. The nodes in `barred` keep quorum, but do not regain it. */
-inline settle() {
-  EACH(node) {
-    connected = ONLY(node);
-    EACH(peer) {
-      WHEN(CONNECTS(node, peer)) ADD(connected, peer) END
-    }
-
-    computeQuorum(node);
-    WHEN(IN(barred, node) && !IN(quorate, node)) hasQuorum = false END
-
-    /* An agent reports every change in order, so a skipped one stands for a broken session. */
-    WHEN(connected != links[node] || hasQuorum != IN(quorate, node))
-      gap = gap | (unreported & diskful & ONLY(node));
-      ADD(unreported, node)
-    END;
-
-    links[node] = connected;
-    PUT(quorate, node, hasQuorum)
+/* Only the order of generations matters, so a step that leaves one unused closes the gap. */
+inline compactGenerations() {
+  for (nodes : 1 .. newest - 1) {
+    WHEN(!THOSE(HAS_GENERATION, nodes) && exposed != nodes)
+      EACH(node) {
+        WHEN(generation[node] > nodes) generation[node]-- END
+      }
+      WHEN(exposed > nodes) exposed-- END;
+      newest--
+    END
   }
-  resync()
+  skip
+}
+
+/* Quorum that is restored on a writer with too few disks takes effect when a peer connects. */
+inline enforceQuorum(n) {
+  IN(deferred, n) ->
+  REMOVE(deferred, n);
+  printf("quorum takes effect on %c\n", 'A' + n)
+}
+
+inline failDisk(n) {
+  failuresLeft && IN(upToDate, n) ->
+  failuresLeft--;
+  REMOVE(upToDate, n);
+  ADD(failed, n);
+  exposed = (IN(primary, n) -> generation[n] : 0);
+  printf("the disk of %c fails\n", 'A' + n)
+}
+
+/* The rule forbids both: a replica whose disk has failed can only be retired. */
+inline reuseDisk(n) {
+  IN(failed, n) && (WITHOUT(NO_REATTACH) || WITHOUT(NO_EMPTYING)) ->
+  failed = 0;
+  PUT(upToDate, n, WITHOUT(NO_REATTACH));
+  WHEN(WITHOUT(NO_EMPTYING)) generation[n] = 0 END;
+  printf("%c has a disk again\n", 'A' + n)
+}
+
+/* A node without a disk takes the data of any peer that has quorum, even if both are stale. */
+inline promoteBeside(n, source) {
+  IN(primary & guests & DISKLESS, n) && !exposed && IN(sources & upToDate, source) &&
+  LINKED(n, source) && SIZE(IN_SYNC_WITH(source)) >= 2 ->
+  exposed = generation[source];
+  printf("%c is promoted beside %c\n", 'A' + n, 'A' + source);
+  CHECK(hasAllWrites, exposed == newest)
+}
+
+/*
+ * An Inconsistent disk takes writes too, but keeps its generation and does not count. A primary
+ * without a disk borrows quorum from a peer, so one disk is enough for it.
+ */
+#define COUNTED(n, disks) \
+  ((disks) | (WITHOUT(MINIMUM_REDUNDANCY) -> THOSE(LINKED, n) & INCONSISTENT : 0))
+#define HAS_QUORUM(n, disks) \
+  (IN(DISKLESS, n) -> (disks) : \
+   IN(disks, n) && (IN(deferred, n) || SIZE(COUNTED(n, disks)) >= copies[n]))
+
+#define MAY_MISS(m) if :: IN(disks, m) && newest <= partitions -> REMOVE(disks, m) :: true fi
+
+inline chooseDisks(n) {
+  IN(primary & guests, n) && DATA_OF(n) ->
+  disks = IN_SYNC_WITH(n);
+  MAY_MISS(A); MAY_MISS(B); MAY_MISS(C); MAY_MISS(D)
 }
 
 inline write(n) {
-  /* The volume has one writer, which builds on every acknowledged write. */
-  assert((primary & quorate & ~idle) == ONLY(n));
-  assert(IN(hasAllWrites, n));
+  WHEN(HAS_QUORUM(n, disks) && (newest <= partitions || disks == WITH_GENERATION(DATA_OF(n))))
+    printf("%c writes to the disks %x\n", 'A' + n, disks);
+    CHECK(oneWriter, n == owner);
+    CHECK(hasAllWrites, DATA_OF(n) == newest);
 
-  hasAllWrites = ONLY(n);
-  resync()
+    /*
+     * A gap in the rule: a writer's disk can fail before the record says so, and it then counts
+     * here although it lacks the write. With two copies, the other invariants still hold.
+     */
+    CHECK(enoughDisks, IN(listed, n) || SIZE(disks & replicas | failed & ONLY(n)) >= provenCopies);
+    REACHED(BORROWED_WRITE, !listed && SIZE(disks) == 1);
+
+    WHEN(disks != WITH_GENERATION(newest) || (failed & THOSE(HAS_GENERATION, newest)))
+      newest++;
+      EACH(node) {
+        WHEN(IN(disks, node)) generation[node] = newest END
+      }
+      WHEN(IN(DISKLESS, n)) exposed = newest END
+    END;
+
+    REACHED(PAIR_FAILOVER, IN(primary & guests & refused, A) && n != A);
+    REACHED(TRIPLE_FAILOVER, IN(primary & guests & refused, A) && n != A && !listed);
+    REACHED(REMOTE_FAILOVER, (primary & guests & refused & remote) && exposed && !IN(remote, n));
+    REACHED(RESTART_ON_A_PEER, IN(failed, A) && n != A && !listed)
+  END
 }

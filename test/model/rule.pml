@@ -1,344 +1,360 @@
 /*
- * The rule of docs/explanation/replica-safety.md, through one replica move and one change of the
- * attachment, with or without dual-primary mode. The names follow
- * coordinator/src/kinds/storage/replica.
+ * The rule of docs/explanation/replica-safety.md: what the coordinator may decide, and on which
+ * evidence. Conditions that only choose the moment are left out, so any writer can be replaced or
+ * get a grant at any time. Safety therefore does not depend on fencing or on timers.
  */
+#include "sets.pml"
+#include "variants.pml"
+
+byte node, nodes, disks; /* scratch variables, which are 0 between steps */
+
 #include "drbd.pml"
+#include "record.pml"
 
-/* The parts that a run can leave out. */
-#define DETACH_EPOCH     1
-#define OUTVOTING        2
-#define EVERY_MEMBERSHIP 3
-#define KEEPING_UP       4
-#define UNBROKEN_REPORTS 5
-#define RELEASE_EPOCH    6
-#define QUORUM_TRUST     7
-#define ATTACH_GUARD     8
-#define MEMBERSHIP_GUARD 9
-#define REMOVAL_GUARD    10
-#define HANDOVER_GUARD   11
+/* Current replicas. The answer holds only while no other node may write. */
 
-/* What the rule must allow. A run that looks for one of these stops when it gets there. */
-#define FAILOVER 12
-#define MOVE     13
-#define HEALING  14
-#define HANDOVER 15
+#define UNCOMPARED(n) ((WITHOUT(RETIRED_IN_CURRENT) -> STAYING : replicas) & ~compared[n])
+#define ENTRIES       (WITHOUT(SOLE_COPY_CHECK) -> 0 : listed)
 
-byte variant;
-#define WITHOUT(part)  (variant == part)
-#define REACHED(goal)  assert(variant != goal)
+/* Every write is on provenCopies disks, so one of them is among those compared. */
+#define MEETS_EVERY_WRITE(n) (SIZE(UNCOMPARED(n)) < provenCopies || WITHOUT(COMPARISON_COUNT))
 
-byte partitionsLeft;
-bool canAttach = true;
+/* A local sole copy has every write. Those of a remote one can be on any disk but its own. */
+#define MEETS_SOLE_COPIES(n) \
+  (!(listed & ~borrowing & ~compared[n]) && \
+   (!borrowing || SIZE(UNCOMPARED(n) & ~borrowing) <= WITHOUT(COMPARISON_OF_ALL)))
 
-/* The desired state. */
-byte members = ABC;
-byte attached = ONLY(A);
-byte unapplied = ONLY(A);   /* nodes that have not received their latest epoch */
+#define IS_CURRENT(n, unused) \
+  (IN(STAYING & compared[n], n) && (ENTRIES -> MEETS_SOLE_COPIES(n) : MEETS_EVERY_WRITE(n)))
+#define CURRENT THOSE(IS_CURRENT, 0)
 
-/* The last reports. */
-byte offline;
-byte reconnected;           /* the node whose report follows a gap */
-byte acknowledged = ABC & ~ONLY(A);
-byte saysLinks[4];
-byte saysInSync[4];
-byte saysQuorate;
-byte saysComplete;
-byte saysPrimary;
+/* A disk that has failed since its report keeps its generation here. */
+#define CHECK_CURRENT(n) CHECK(hasAllWrites, generation[n] == newest || IN(failed, n))
 
-/* The rule's own records. */
-byte writers = ONLY(A);
-byte released;
-byte wasOutvoted;
-byte oldest[4];             /* the oldest membership that each writer may have */
-byte current;
-bool isQuorumTrusted = true;
-
-hidden byte replica, other, proofRound, keepsUp, isProven, inSync, unconfirmed, outvoted;
-
-#define COPIES  (members & diskful)
-#define FRESH   (acknowledged & members & ~offline)
-#define IS_SHARED (SIZE(attached) == 2)
-#define SERVING (IS_SHARED -> 0 : attached & saysPrimary & saysQuorate)
-#define STOPPED ((wasOutvoted | poweredOff) & ~released)
-
-#define SEES_A(n) (IN(members, n) && IN(saysLinks[n], A))
-#define IS_LOST_A (IN(offline, A) && !SEES_A(B) && !SEES_A(C) && !SEES_A(D))
-
-/* A move passes through ABC, ABCD and its result. */
-#define HOLDS_MAJORITY(n, writer, counted) (IN(saysQuorate & saysComplete, n) && \
-  MAJORITY(saysLinks[n] & (counted), members) && \
-  (WITHOUT(EVERY_MEMBERSHIP) || oldest[writer] == members || \
-   (MAJORITY(saysLinks[n] & (counted), oldest[writer]) && MAJORITY(saysLinks[n] & (counted), ABCD))))
-
-#define IS_VOUCHED_FOR(n, writer) \
-  (IN(released & current, writer) && (n == writer || IN(saysInSync[writer], n)))
-
-/* The two assumptions about a lost writer; see "Limits" in the manual. */
-#define REPORTS_HAVE_ARRIVED (!(offline & writers) || !(unreported & members & ~offline))
-#define REPLACED (wasOutvoted | (ABCD & ~members & ~ONLY(D)) | (attached -> primary & ~attached : 0))
-
-#define beginEpoch(nodes) unapplied = unapplied | (nodes); acknowledged = acknowledged & ~(nodes)
-
-inline findOutvoted() {
-  outvoted = 0;
-  EACH(replica) {
-    WHEN(IS_LOST_A && IN(current & FRESH, replica) && HOLDS_MAJORITY(replica, A, FRESH)) outvoted = ONLY(A) END
-  }
-  WHEN(WITHOUT(OUTVOTING)) outvoted = offline END
+/*
+ * A stale replica's report can predate the resync of the peer that it was compared with. So a
+ * change of the record that accepts more comparisons begins an epoch.
+ */
+inline relax(epochPart) {
+  WHEN(!WITHOUT(epochPart)) beginEpoch(ALL) END
 }
 
-inline staysCurrent(n, gaps) {
-  keepsUp = IN(saysComplete & COPIES, n);
+/* Sole copies. */
 
-  EACH(other) {
-    WHEN(other != n && IN(writers & ~STOPPED, other) && !IS_VOUCHED_FOR(n, other) && !WITHOUT(KEEPING_UP))
-      keepsUp = keepsUp && !IN(offline, n) && (!IN(gaps, n) || WITHOUT(UNBROKEN_REPORTS)) &&
-        (IN(saysLinks[n], other) || HOLDS_MAJORITY(n, other, ABCD))
-    END
-  }
+inline list(n) {
+  listed = ONLY(n);
+  borrowing = ONLY(n) & (remote | borrowing);
+  alone = alone & listed
 }
 
-inline isProvenCurrent(n) {
-  /* It has been compared with every other replica, or has a quorum that can be trusted. */
-  isProven = !(COPIES & ~saysLinks[n]) ||
-    ((isQuorumTrusted || WITHOUT(QUORUM_TRUST)) && IN(saysQuorate, n) && MAJORITY(saysLinks[n], members));
-
-  /* It is in sync with the writer, or with a current replica that no writer can have passed by. */
-  EACH(other) {
-    WHEN(IN(current & saysInSync[n], other))
-      isProven = isProven || !(writers & ~STOPPED & ~ONLY(other)) ||
-        (IN(SERVING & FRESH, other) && IN(saysInSync[other] & saysQuorate, n))
-    END
-  }
-
-  staysCurrent(n, 0);
-  isProven = IN(FRESH & saysComplete, n) &&
-    ((isProven && keepsUp) || IN(SERVING, n))
+/* An entry that stayed on an earlier writer would vouch for it after n has written elsewhere. */
+inline takeOverEntry(n) {
+  WHEN(listed && !WITHOUT(PASSING_THE_ENTRY) || IN(remote, n) && !WITHOUT(REMOTE_ENTRY))
+    list(n)
+  END
 }
 
-inline updateWriters() {
-  WHEN(!IS_LOST_A) wasOutvoted = 0 END;
-  writers = writers & (members | released);
+/* Beside another primary, only one node gets a grant, and only if the other depends on its disk. */
+#define MAY_GRANT_IN_DUAL(n) \
+  (SIZE(writers) == 2 && (SIZE(replicas) <= COPIES || WITHOUT(NO_GRANT_IN_DUAL)) && \
+   (!BUT(listed, n) || WITHOUT(ONE_GRANT)))
 
-  EACH(other) {
-    WHEN(IN(writers & ~released & FRESH, other) && !(current & members & ~acknowledged)) oldest[other] = members END;
-
-    WHEN(IN(writers & ~attached & ~released & ~saysPrimary, other) &&
-         (IN(acknowledged, other) || WITHOUT(DETACH_EPOCH)))
-      ADD(released, other);
-      EACH(replica) {
-        WHEN(IN(COPIES, replica) && !IS_VOUCHED_FOR(replica, other) && !WITHOUT(RELEASE_EPOCH)) beginEpoch(ONLY(replica)) END
-      }
-    END
-  }
+inline grant(n) {
+  IN(attached & ~alone & ~borrowing, n) && (IN(CONFIRMED, n) || MAY_GRANT_IN_DUAL(n)) ->
+  printf("%c gets a grant\n", 'A' + n);
+  CHECK_CURRENT(n);
+  ADD(alone, n);
+  WHEN(!WITHOUT(GRANT_RECORD)) ADD(listed, n) END
 }
 
-inline updateCurrentReplicas() {
-  EACH(replica) {
-    staysCurrent(replica, reconnected);
-    WHEN(!keepsUp) REMOVE(current, replica) END
-  }
-
-  for (proofRound : 1 .. 2) {
-    EACH(replica) {
-      WHEN(IN(COPIES & ~current, replica))
-        isProvenCurrent(replica);
-        PUT(current, replica, isProven)
-      END
-    }
-  }
-
-  inSync = current & FRESH;
-  EACH(replica) {
-    WHEN(IN(COPIES, replica)) inSync = inSync & saysInSync[replica] END
-  }
-  WHEN(inSync == COPIES) isQuorumTrusted = true END
+inline endGrant(n) {
+  IN(alone, n) ->
+  printf("the grant of %c is Ending\n", 'A' + n);
+  REMOVE(alone, n);
+  WHEN(!WITHOUT(GUARDED_STAGE)) beginEpoch(ONLY(n)) END
 }
 
-/* The verdicts that the guards use. */
-byte confirmed;    /* current, and judged after the last write of each released writer */
-byte mayStillWrite;
-
-inline deriveVerdicts() {
-  confirmed = current;
-  EACH(other) {
-    unconfirmed = 0;
-    EACH(replica) {
-      WHEN(IN(released, other) && IN(current & ~acknowledged, replica) && !IS_VOUCHED_FOR(replica, other)) ADD(unconfirmed, replica) END
-    }
-    confirmed = confirmed & ~unconfirmed;
-
-    WHEN(IN(released, other) && !unconfirmed) REMOVE(writers, other) END;
-    WHEN(!IN(writers, other)) REMOVE(released, other); oldest[other] = 0 END
-  }
-
-  findOutvoted();
-  mayStillWrite = writers & ~released & ~STOPPED & ~outvoted
+/* Only enough disks after `configured` show that quorum is in effect, and that peers caught up. */
+inline unlist(n) {
+  IN(listed & ~alone & ~borrowing, n) &&
+  (IN(sawCopies, n) || WITHOUT(SYNC_AFTER_GUARDING) && !IN(lagging, n)) ->
+  printf("%c is no longer listed\n", 'A' + n);
+  REMOVE(listed, n);
+  relax(UNLISTING_EPOCH);
+  REACHED(END_OF_A_GRANT, IN(attached, n) && newest > 1)
 }
 
-#define OUTVOTED (writers & ~released & ~mayStillWrite & ~poweredOff)
-
-inline reconfigure() {
-  wasOutvoted = OUTVOTED;
-  beginEpoch(members)
+inline passEntry(n) {
+  listed && !IN(listed, n) && !writers && IS_CURRENT(n, 0) ->
+  printf("the entry passes to %c\n", 'A' + n);
+  list(n);
+  relax(PASSING_EPOCH)
 }
 
-#define USABLE (confirmed & ~offline)
-#define CAN_CHANGE_VOTERS (WITHOUT(MEMBERSHIP_GUARD) || !(mayStillWrite & ~(saysPrimary & saysQuorate) & ~confirmed))
-
-#define IN_SYNC(n)  (IN(complete, n) -> links[n] & complete : 0)
-#define HAS_NEWS(n) (IN(unreported | offline | ~(acknowledged | unapplied), n) || \
-                     saysInSync[n] != IN_SYNC(n) || IN(saysPrimary ^ primary, n))
-
-inline report(n) {
-  saysLinks[n] = links[n];
-  saysInSync[n] = IN_SYNC(n);
-  PUT(saysQuorate, n, IN(quorate, n));
-  PUT(saysComplete, n, IN(complete, n));
-  PUT(saysPrimary, n, IN(primary, n));
-  PUT(acknowledged, n, !IN(unapplied, n));
-
-  reconnected = reconnected | ((gap | offline) & ONLY(n));
-  REMOVE(gap, n);
-  REMOVE(offline, n);
-  REMOVE(unreported, n)
+/* What a writer wrote alone is lost with its disk, unless a peer has it. */
+inline listFailedWriter(n) {
+  IN(CONFIRMED & failed & ~borrowing & ~lagging, n) &&
+  (IN_SYNC_WITH(n) || WITHOUT(PEER_BEFORE_REMOTE)) ->
+  printf("%c is listed as remote\n", 'A' + n);
+  listed = ONLY(n);
+  borrowing = listed;
+  alone = 0
 }
 
-inline applyDesiredState(n) {
-  REMOVE(unapplied, n);
-  configured[n] = members;
+/* Writers. */
 
-  /* A primary writes whenever DRBD gives it quorum, which also stands for a late promotion. */
-  PUT(primary, n, IN(attached, n))
-}
+/* A node without a disk is promoted only beside a current replica. */
+#define HAS_PROOF(n) (IN(remote, n) -> CURRENT : IS_CURRENT(n, 0))
 
-#define ATTACHABLE (isQuorumTrusted -> current : confirmed)
-
-/* `source` has the node that stays attached for a live migration, if any. */
-inline attach(n, source) {
-  canAttach && !IN(attached, n) && !(mayStillWrite & ~source) && REPORTS_HAVE_ARRIVED &&
-  !(source & ~(attached & ~offline & saysLinks[n])) &&
-  IN(COPIES & saysComplete & saysQuorate, n) &&
-  (IN(ATTACHABLE, n) || WITHOUT(ATTACH_GUARD)) ->
-  canAttach = false;
-  reconfigure();
-  attached = source | ONLY(n);
-  PUT(idle, n, source);
-  ADD(writers, n);
-  oldest[n] = members
-}
-
-/* The source is lost, or reports that its guest is gone. The guest may then start on the target. */
-inline settleHandover() {
-  IS_SHARED && REPORTS_HAVE_ARRIVED && (!HAS_NEWS(A) || !IN(mayStillWrite, A)) ->
-  PUT(idle, A, !offline);
-  beginEpoch(ONLY(A));
-
+inline startGuest(n) {
   if
-  :: WITHOUT(HANDOVER_GUARD) ||
-     (!offline && IN(saysInSync[A], B) && IN(saysLinks[B], A)) ||
-     (IN(ATTACHABLE, B) && (offline || IN(saysLinks[A], B))) ->
-     REACHED(HANDOVER);
-     attached = ONLY(B);
-     REMOVE(idle, B)
-  :: else -> attached = 0; beginEpoch(ONLY(B))
-  fi
+  :: IN(remote, n) -> sources = (WITHOUT(CURRENT_SOURCES) -> ALL : CURRENT)
+  :: else -> CHECK_CURRENT(n)
+  fi;
+  takeOverEntry(n);
+  ADD(guests, n);
+  owner = n;
+  beginEpoch(ALL)
 }
 
-inline removeSource(n) {
-  members == ABCD && !IS_SHARED && IN(saysComplete, D) && !IN(mayStillWrite, n) &&
-  CAN_CHANGE_VOTERS && REPORTS_HAVE_ARRIVED && ((USABLE & ~ONLY(n)) || WITHOUT(REMOVAL_GUARD)) ->
-  WHEN(!offline) REACHED(MOVE) END;
-  WHEN(IN(offline & primary & ~poweredOff, n)) REACHED(HEALING) END;
+#define IS_FREE(n) IN(attachable & ~writers & ~refused & ~lagging, n)
 
-  reconfigure();
-  REMOVE(members, n);
+inline attach(n) {
+  IS_FREE(n) && (!writers || WITHOUT(NO_OTHER_WRITER)) && HAS_PROOF(n) ->
+  printf("%c is Attached\n", 'A' + n);
+  ADD(writers, n);
+  ADD(attached, n);
+  startGuest(n)
+}
+
+inline attachTarget(n) {
+  migrationsLeft && IS_FREE(n) && CONFIRMED && IN(STAYING, n) ->
+  printf("%c is Attached as a migration's target\n", 'A' + n);
+  migrationsLeft--;
+  ADD(writers, n);
+  ADD(attached, n);
+  unconfirmed = writers;
+  target = ONLY(n)
+}
+
+/* QEMU does this, whatever DRBD's links are. */
+inline switchOver(n) {
+  IN(target & primary, n) && n != owner && IN(guests & writers, owner) ->
+  printf("the guest moves to %c\n", 'A' + n);
+  REMOVE(guests, owner);
+  ADD(guests, n);
+  owner = n
+}
+
+inline confirm(n) {
+  IN(attached & unconfirmed, n) && writers == ONLY(n) &&
+  (HAS_PROOF(n) || WITHOUT(PROOF_AFTER_MIGRATION)) ->
+  printf("%c is confirmed\n", 'A' + n);
+  REACHED(HANDOVER, IN(target & guests, n));
+  unconfirmed = 0;
+  target = 0;
+  startGuest(n)
+}
+
+/* After a reboot, the agent of a writer without a disk waits for new sources. */
+inline reboot(n) {
+  IN(primary & DISKLESS, n) && exposed ->
+  printf("%c reboots\n", 'A' + n);
+  exposed = 0;
+  WHEN(!WITHOUT(PROOF_AFTER_REBOOT))
+    sources = 0;
+    unconfirmed = unconfirmed | attached & ONLY(n);
+    beginEpoch(ALL)
+  END
+}
+
+inline detach(n) {
+  IN(attached, n) ->
+  printf("%c is Detaching\n", 'A' + n);
   REMOVE(attached, n);
-  isQuorumTrusted = false
+  REMOVE(alone, n);
+  beginEpoch(ONLY(n))
 }
 
-init {
-  d_step {
-    c_code {
-      now.variant = atoi(getenv("VARIANT"));
-      now.partitionsLeft = atoi(getenv("PARTITIONS"));
-      now.diskful = atoi(getenv("DISKFUL"));
-    };
-    complete = ABC & diskful;
-    hasAllWrites = complete;
-    quorate = complete;
-    current = complete;
-    saysComplete = complete;
-    saysQuorate = complete;
-    oldest[A] = ABC;
-    links[D] = ONLY(D);
-    for (node : A .. C) {
-      configured[node] = ABC;
-      links[node] = ABC;
-      saysLinks[node] = ABC;
-      saysInSync[node] = (IN(complete, node) -> complete : 0)
-    }
-    mayStillWrite = writers;
-    confirmed = current
-  }
+inline replace(n) {
+  IN(writers & ~attached, n) && !refused ->
+  printf("%c is Replaced\n", 'A' + n);
+  ADD(refused, n)
+}
 
+/* The epoch makes every fresh report later than the last write. */
+inline endWriter(n, epochPart) {
+  WHEN(IN(writers, n) && !WITHOUT(epochPart)) beginEpoch(ALL) END;
+  REMOVE(writers, n);
+  REMOVE(unconfirmed, n);
+  REMOVE(target, n)
+}
+
+/* Without an epoch, a report from before the promotion would do. */
+inline release(n) {
+  IN((writers | refused) & ~attached, n) && (!IN(lagging, n) || WITHOUT(DETACH_EPOCH)) ->
+  printf("%c is released\n", 'A' + n);
+  REMOVE(refused, n);
+  endWriter(n, RELEASE_EPOCH)
+}
+
+/* The disks that may still accept a replaced writer are too few for a write. */
+#define ACCEPTING(n) (lagging & BUT((WITHOUT(RETIRED_IN_STOP) -> STAYING : replicas), n))
+#define IS_SHUT_OUT(n) \
+  (IN(borrowing, n) -> SIZE(ACCEPTING(n)) <= WITHOUT(REFUSAL_BY_ALL) : \
+   SIZE(ACCEPTING(n)) + 1 < provenCopies + WITHOUT(STOP_COUNT))
+
+inline stop(n) {
+  IN(writers & refused, n) && IS_SHUT_OUT(n) ->
+  printf("%c is Stopped\n", 'A' + n);
+  endWriter(n, STOP_EPOCH)
+}
+
+/* Membership. */
+
+byte failedEarlier; /* the disks that had failed when the last retirement began */
+
+/* A new disk would give the other primary a quorum without the one that has a grant. */
+inline addReplica(n) {
+  IN(spare, n) && (!(unconfirmed & ~remote) || WITHOUT(NO_ADD_IN_DUAL)) ->
+  printf("%c gets an empty replica\n", 'A' + n);
+  spare = 0;
+  ADD(replicas, n);
+  WHEN(WITHOUT(PROVEN_COPIES)) provenCopies = COPIES END;
+  beginEpoch(ALL)
+}
+
+/* A node that is deleted as lost is one that never applies this. It may be a replaced writer. */
+inline retire(n) {
+  retirementsLeft && IN(STAYING & (refused | ~writers), n) && SIZE(STAYING) > 1 ->
+  printf("%c is retired\n", 'A' + n);
+  retirementsLeft--;
+  ADD(retired, n);
+  failedEarlier = failed;
+  provenCopies = MIN(provenCopies, COPIES);
+  WHEN(!WITHOUT(RETIREMENT_EPOCH)) beginEpoch(ALL) END
+}
+
+inline rejoin(n) {
+  IN(retired, n) && !unconfirmed ->
+  printf("%c rejoins\n", 'A' + n);
+  REMOVE(retired, n);
+  beginEpoch(ALL)
+}
+
+/* Replicas can be in sync and stale. And only a writer knows which disks it still counts. */
+#define IS_WITNESS(n) \
+  (writers && !WITHOUT(WRITERS_REPORT) -> IN(CONFIRMED, n) : \
+   IS_CURRENT(n, 0) || WITHOUT(CURRENT_WITNESS))
+
+inline deleteRetired(n) {
+  retired && IS_WITNESS(n) &&
+  (IN(sawCopies | sawAll, n) || WITHOUT(COPIES_THAT_STAY) && compared[n]) ->
+  printf("the report of %c lets the retired replicas go\n", 'A' + n);
+  REACHED(SHRINKING, SIZE(STAYING) == 1);
+  REACHED(MOVE, IN(STAYING & upToDate, D) && writers && !lagging);
+  REACHED(REBUILD, IN(STAYING & upToDate, D) && (retired & refused & primary));
+
+  replicas = STAYING;
+  retired = 0;
+  WHEN(SIZE(replicas) < COPIES) list(n) END;
+  relax(DELETION_EPOCH);
+  CHECK(keepsLastCopy, (replicas & ~failedEarlier & THOSE(HAS_GENERATION, newest)) != 0)
+}
+
+/* When more copies are wanted, earlier writes and a lagging writer still have the old number. */
+inline raiseCopies(n) {
+  provenCopies < COPIES && IS_WITNESS(n) && IN(sawCopies, n) ->
+  printf("the report of %c proves %d copies\n", 'A' + n, COPIES);
+  provenCopies = COPIES;
+  relax(RAISING_EPOCH);
+  REACHED(THREE_COPIES, writers)
+}
+
+/* Merges states that differ only in their past. */
+inline forget() {
+  compactGenerations();
+  WHEN(!guests) owner = A END;
+  WHEN(!retired) failedEarlier = 0 END;
+  node = 0;
+  nodes = 0
+}
+
+#define FROM_ANY_PEER(step) \
+  d_step { step(n, A) } :: d_step { step(n, B) } :: d_step { step(n, C) } :: d_step { step(n, D) }
+
+/* Everything that can happen to one node: first in the world, then by the coordinator. */
+proctype steps(byte n) {
   do
   :: atomic {
     if
-    /* The network splits in any way, or heals. */
-    :: partitionsLeft -> partitionsLeft--; select(side : 0 .. 7)
-    :: IN(members & ~offline, A) -> ADD(offline, A)
+    :: chooseDisks(n); d_step { write(n); disks = 0 }
+    :: FROM_ANY_PEER(startResync)
+    :: FROM_ANY_PEER(finishResync)
+    :: FROM_ANY_PEER(promoteBeside)
+    :: d_step { enforceQuorum(n) }
+    :: d_step { failDisk(n) }
+    :: d_step { reuseDisk(n) }
+    :: d_step { reboot(n) }
+    :: d_step { switchOver(n) }
+    :: d_step { catchUp(n) }
 
-    /* DRBD. The new replica syncs from whichever peer it reaches. */
-    :: d_step { IN(primary & quorate & ~idle, A) -> write(A); skip }
-    :: d_step { IN(primary & quorate & ~idle, B) -> write(B); WHEN(IN(primary & ~idle & ~poweredOff, A)) REACHED(FAILOVER) END }
-    :: !IN(complete, D) && (links[D] & complete) -> ADD(complete, D)
+    :: d_step { attach(n) }
+    :: d_step { attachTarget(n) }
+    :: d_step { confirm(n) }
+    :: d_step { detach(n) }
+    :: d_step { replace(n) }
+    :: d_step { release(n) }
+    :: d_step { stop(n) }
 
-    /* The agents of A and B can lag behind by any amount. */
-    :: d_step { IN(members & ~poweredOff, A) && HAS_NEWS(A) -> report(A) }
-    :: d_step { IN(members, B) && HAS_NEWS(B) -> report(B) }
-    :: d_step { IN(unapplied & ~offline, A) -> applyDesiredState(A) }
-    :: d_step { IN(unapplied, B) -> applyDesiredState(B) }
+    :: d_step { grant(n) }
+    :: d_step { endGrant(n) }
+    :: d_step { unlist(n) }
+    :: d_step { passEntry(n) }
+    :: d_step { listFailedWriter(n) }
 
-    /* A guard counts an outvoted writer as stopped, like assessVolume(). */
-    :: OUTVOTED != wasOutvoted && REPORTS_HAVE_ARRIVED -> wasOutvoted = OUTVOTED
-
-    /* The coordinator fences, detaches, attaches, and starts and ends the move. */
-    :: IS_LOST_A && !poweredOff && REPORTS_HAVE_ARRIVED -> ADD(poweredOff, A)
-    :: attached == ONLY(A) -> attached = 0; beginEpoch(ONLY(A))
-    :: d_step { attach(B, 0) }
-    :: d_step { attach(B, ONLY(A)) }
-    :: d_step { settleHandover() }
-    :: members == ABC && (current & ~offline) && CAN_CHANGE_VOTERS && REPORTS_HAVE_ARRIVED ->
-       members = ABCD; reconfigure(); isQuorumTrusted = false
-    :: d_step { removeSource(A) }
-    :: d_step { removeSource(B) }
+    :: d_step { addReplica(n) }
+    :: d_step { retire(n) }
+    :: d_step { rejoin(n) }
+    :: d_step { deleteRetired(n) }
+    :: d_step { raiseCopies(n) }
     fi;
-
-    d_step {
-      /* The agents of C and D react at once, which keeps the state space small. */
-      applyDesiredState(C);
-      applyDesiredState(D);
-      barred = REPLACED;
-      settle();
-      report(C);
-      report(D);
-
-      updateWriters();
-      updateCurrentReplicas();
-      deriveVerdicts();
-      reconnected = 0;
-
-      /* Shown when a counterexample is replayed. */
-      printf("members %x attached %x offline %x off %x | side %x primary %x quorate %x data %x | ",
-        members, attached, offline, poweredOff, side, primary, quorate, hasAllWrites);
-      printf("fresh %x unreported %x writers %x outvoted %x current %x trusted %d\n",
-        FRESH, unreported, writers, wasOutvoted, current, isQuorumTrusted);
-
-      /* A replica that stays has every acknowledged write. */
-      assert(hasAllWrites & members)
-    }
+    d_step { runAgents(); forget() }
   }
   od
+}
+
+init {
+  atomic {
+    d_step {
+      c_code {
+        now.variant = atoi(getenv("VARIANT"));
+        now.checks_oneWriter = !!strstr(getenv("INVARIANTS"), "oneWriter");
+        now.checks_enoughDisks = !!strstr(getenv("INVARIANTS"), "enoughDisks");
+        now.checks_hasAllWrites = !!strstr(getenv("INVARIANTS"), "hasAllWrites");
+        now.checks_keepsLastCopy = !!strstr(getenv("INVARIANTS"), "keepsLastCopy");
+        now.partitions = atoi(getenv("PARTITIONS"));
+        now.replicas = atoi(getenv("REPLICAS"));
+        now.wanted = atoi(getenv("WANTED"));
+        now.spare = atoi(getenv("SPARE"));
+        now.remote = atoi(getenv("REMOTE"));
+        now.attachable = atoi(getenv("ATTACHABLE"));
+        now.resyncs = atoi(getenv("RESYNCS"));
+        now.failuresLeft = atoi(getenv("FAILURES"));
+        now.retirementsLeft = atoi(getenv("RETIREMENTS"));
+        now.migrationsLeft = atoi(getenv("MIGRATIONS"));
+      };
+      EACH(node) {
+        generation[node] = IN(replicas, node)
+      }
+      upToDate = replicas;
+      provenCopies = COPIES;
+      writers = ONLY(A);
+      attached = writers;
+      guests = writers;
+      runAgents();
+      forget()
+    }
+    run steps(A); run steps(B); run steps(C); run steps(D)
+  }
 }
