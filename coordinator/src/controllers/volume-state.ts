@@ -1,9 +1,9 @@
 /** Controller that refreshes the phases and placement compliance of volumes. */
-import { KeelsonError } from '@keelson/shared/errors'
-import { type Admission, misplacedTiebreaker, needsRefresh } from '../kinds/index.ts'
+import { type Admission, awaitsGrant, needsRefresh } from '../kinds/index.ts'
+import { createSelection } from '../state/index.ts'
 import type { Pipeline } from '../store/commit/index.ts'
 import { createRoundRobin } from './batching.ts'
-import { type IsolationDeps, isolate, submitInBatches, tryInspectRecord } from './isolation.ts'
+import { type IsolationDeps, submitInBatches, tryInspectRecord } from './isolation.ts'
 
 /** What the controller needs. */
 export interface VolumeStateDeps extends IsolationDeps {
@@ -13,15 +13,14 @@ export interface VolumeStateDeps extends IsolationDeps {
 
 const ACTOR = 'controller/volume-phase'
 
+const blockedVolumes = createSelection(awaitsGrant)
+
 /** Volumes put right per transaction; each writes its record and an event. */
 const VOLUMES_PER_COMMAND = 50
 /** Volumes whose rules one pass judges. */
 const VOLUMES_PER_PASS = 200
 
-/**
- * Updates phases at once, and checks the slower placement rules round-robin. A misplaced tiebreaker
- * moves at once, because it has no data; data replicas wait for a rebalance.
- */
+/** Updates phases and overdue grants at once, and checks placement rules round-robin. */
 export function createVolumeController(deps: VolumeStateDeps): () => Promise<void> {
   const { admission, pipeline } = deps
   const { state } = pipeline
@@ -42,26 +41,14 @@ export function createVolumeController(deps: VolumeStateDeps): () => Promise<voi
     return [...names]
   }
 
-  async function moveVote(name: string): Promise<void> {
-    const move = misplacedTiebreaker(state, name)
-    if (!move) return
-
-    try {
-      await pipeline.submit(admission.plain('MoveReplica', ACTOR, { ...move, toPool: '' }))
-    } catch (error) {
-      // What stands in the way now, such as a snapshot being taken, may not at the next look.
-      if (!(error instanceof KeelsonError) || error.code === 'UNAVAILABLE') throw error
-    }
-  }
-
   return async () => {
     const judged = inTurn(state.volumes.sortedIds())
-    const all = [...new Set([...stale(), ...judged])]
+    const blocked = blockedVolumes(state.volumes).map(({ meta }) => meta.name)
+    const all = [...new Set([...stale(), ...blocked, ...judged])]
     await submitInBatches(deps, all, {
       size: VOLUMES_PER_COMMAND,
       subjectOf: (name) => `volume/${name}`,
       commandOf: (volumes) => admission.plain('RefreshVolumes', ACTOR, { volumes }),
     })
-    for (const name of judged) await isolate(deps, `volume/${name}`, () => moveVote(name))
   }
 }

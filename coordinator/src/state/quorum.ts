@@ -1,18 +1,19 @@
-/** The only place that computes DRBD quorum: when it applies, who votes, and what a majority is. */
-import type { Membership, QuorumMode, Replica, Volume } from '@keelson/shared/model'
+/** The only place that decides on how many disks a write has to be. */
+import { isDiskful, type QuorumMode, type Replica, type Volume } from '@keelson/shared/model'
 import type { StateView } from './cluster-state.ts'
-import { connectedReplicas, replicationProfileOf } from './replication.ts'
+import { parkedNode, replicationProfileOf } from './replication.ts'
 
-/** The result of counting a volume's votes. */
-export interface VoteCount {
-  readonly present: number
-  readonly total: number
-  readonly hasMajority: boolean
-}
+/** A replicated write is never on fewer disks without a recorded sole copy. */
+export const MINIMUM_COPIES = 2
 
-/** Whether the votes are more than half of all, so that the rest cannot be a majority too. */
+/** Whether the votes are more than half of all. */
 export function isMajority(votes: number, total: number): boolean {
   return votes * 2 > total
+}
+
+/** The disks that a write needs if there are this many data replicas. */
+export function copiesFor(replicaCount: number): number {
+  return Math.max(MINIMUM_COPIES, Math.floor(replicaCount / 2) + 1)
 }
 
 /** The quorum mode of the volume's storage class. */
@@ -20,59 +21,80 @@ export function quorumModeOf(state: StateView, volume: Volume): QuorumMode {
   return state.classes.get(volume.spec.storageClass)?.spec.replication?.quorum ?? 'Auto'
 }
 
-/** Whether the mode enables quorum. With two voters, the loss of either would stop the volume. */
-export function enablesQuorum(mode: QuorumMode, voters: number): boolean {
-  return mode === 'Majority' || (mode === 'Auto' && voters >= 3)
+/** The data replicas that take part in replication. */
+export function stayingReplicas(state: StateView, volume: Volume): readonly Replica[] {
+  const parked = parkedNode(state, volume)
+  return volume.status.replicas.filter(
+    (replica) => isDiskful(replica) && replica.phase !== 'Deleting' && replica.node !== parked,
+  )
+}
+
+/** The disks that the next write needs. The target of a move does not raise the number. */
+export function wantedCopies(state: StateView, volume: Volume): number {
+  return copiesFor(Math.min(volume.spec.replicas, stayingReplicas(state, volume).length))
+}
+
+/** The disks that have each earlier write, unless a sole copy is recorded. */
+export function recordedCopies({ status }: Volume): number {
+  return status.copies ?? MINIMUM_COPIES
+}
+
+/** Whether the volume is not meant to wait for a second disk. */
+export function writesAloneByDesign(state: StateView, volume: Volume): boolean {
+  return quorumModeOf(state, volume) === 'Off' || stayingReplicas(state, volume).length < 2
+}
+
+/** The UpToDate disks without which DRBD completes no write on the node; undefined for one. */
+export function requiredCopies(state: StateView, volume: Volume, node: string): number | undefined {
+  const { attachments = [], soleCopies = [], writers = [] } = volume.status
+  if (soleCopies.some((copy) => copy.node === node && copy.stage === 'Alone')) return undefined
+
+  // A writer of such a volume has the grant above, unless it has yet to be proven current.
+  const isWriting = writers.some((writer) => writer.node === node && writer.stage === 'Attached')
+  if (writesAloneByDesign(state, volume) && !isWriting) return undefined
+
+  // Two primaries must not be able to continue apart, as they could with two of four disks each.
+  // The one that remains may have missed writes, and needs as many disks until it is proven.
+  const isUnconfirmed = writers.some((writer) => writer.node === node && writer.isUnconfirmed)
+  return attachments.length > 1 || isUnconfirmed
+    ? dualPrimaryCopies(state, volume)
+    : wantedCopies(state, volume)
+}
+
+/** So many disks that they include one of any that another node may have written to. */
+export function dualPrimaryCopies(state: StateView, volume: Volume): number {
+  const diskCount = stayingReplicas(state, volume).length
+  const retiredCount = volume.status.retiredNodes?.length ?? 0
+  return Math.max(
+    wantedCopies(state, volume),
+    diskCount + retiredCount - recordedCopies(volume) + 1,
+  )
 }
 
 /**
- * Whether the volume uses quorum, which every node's DRBD has to support. A node that has booted
- * without DRBD is an absent voter, and must not turn quorum off for the others.
+ * Whether an isolated writer reports a loss of quorum, on which its node stops the guest. DRBD 8.4
+ * only freezes. A node that has booted without DRBD does not change the answer.
  */
 export function needsQuorum(state: StateView, volume: Volume): boolean {
-  const support = connectedReplicas(state, volume).map(
+  const support = stayingReplicas(state, volume).map(
     ({ node }) => replicationProfileOf(state.nodes.get(node))?.quorum,
   )
-  if (support.includes(false) || !support.includes(true)) return false
 
-  return enablesQuorum(quorumModeOf(state, volume), votersOf(state, volume).length)
+  return support.includes(true) && !support.includes(false) && !writesAloneByDesign(state, volume)
 }
 
-/** The data replicas and tiebreakers. Diskless clients do not vote. */
-export function votersOf(state: StateView, volume: Volume): readonly Replica[] {
-  return connectedReplicas(state, volume).filter(({ role }) => role !== 'Diskless')
-}
-
-/** The membership that the volume's nodes are being sent. */
-export function membershipOf(state: StateView, volume: Volume): Membership {
-  const voters = votersOf(state, volume).map(({ node }) => node)
-  return { voters: voters.sort(), hasQuorum: needsQuorum(state, volume) }
-}
-
-/** Whether a majority of a membership's voters are present. */
-export function isMajorityOf(
-  { voters }: Membership,
-  isPresent: (node: string) => boolean,
-): boolean {
-  return isMajority(voters.filter(isPresent).length, voters.length)
-}
-
-/** Counts the voters that the caller considers present. */
-export function countVotes(
-  state: StateView,
-  volume: Volume,
-  isPresent: (voter: Replica) => boolean,
-): VoteCount {
-  const voters = votersOf(state, volume)
-  const present = voters.filter(isPresent).length
-
-  return { present, total: voters.length, hasMajority: isMajority(present, voters.length) }
-}
-
-/** Whether a majority of the voters are Ready on online nodes other than `lost`. */
+/** Whether the replicas that are Ready on other nodes could prove that they have every write. */
 export function keepsMajority(state: StateView, volume: Volume, lost: readonly string[]): boolean {
-  const survives = ({ node, phase }: Replica): boolean =>
-    !lost.includes(node) && phase === 'Ready' && state.nodes.get(node)?.status.phase === 'Online'
+  const { retiredNodes = [], soleCopies = [] } = volume.status
+  const isMissing = ({ node, phase }: Replica): boolean =>
+    lost.includes(node) || phase !== 'Ready' || state.nodes.get(node)?.status.phase !== 'Online'
 
-  return countVotes(state, volume, survives).hasMajority
+  const missing = stayingReplicas(state, volume).filter(isMissing)
+
+  if (soleCopies.length === 0) return missing.length + retiredNodes.length < recordedCopies(volume)
+
+  // The writes of a remote writer can be on any one replica.
+  return soleCopies.every(({ node, remote }) =>
+    remote ? missing.length === 0 : missing.every((replica) => replica.node !== node),
+  )
 }

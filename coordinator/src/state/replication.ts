@@ -84,23 +84,10 @@ export function parkedNode(state: StateView, volume: Volume): string | undefined
   return joining?.phase === 'Deleting' ? undefined : move.fromNode
 }
 
-/** The replicas that are connected with each other. */
+/** The replicas and diskless clients that take part in replication. */
 export function connectedReplicas(state: StateView, volume: Volume): readonly Replica[] {
   const parked = parkedNode(state, volume)
-  return volume.status.replicas.filter(
-    (replica) =>
-      replica.node !== parked && (replica.phase !== 'Deleting' || isFinishing(state, replica)),
-  )
-}
-
-/**
- * Whether a client without data is to go and may still write: cut off too early it could never end
- * what it has begun, and some replicas would have it while others have not.
- */
-function isFinishing(state: StateView, { node, phase, replication, role }: Replica): boolean {
-  const isClient = role === 'Diskless' && phase === 'Deleting'
-  const isOnline = state.nodes.get(node)?.status.phase === 'Online'
-  return isClient && isOnline && replication?.role === 'Primary'
+  return volume.status.replicas.filter(({ node, phase }) => node !== parked && phase !== 'Deleting')
 }
 
 /** The diskful replica that begins a new volume for all: the first one that stays. */

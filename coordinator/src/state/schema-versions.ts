@@ -4,6 +4,7 @@
  * may lead alternately. The version that a cluster writes is in `cluster/info`, the first record to
  * use it.
  */
+
 import { assert, KeelsonError, NEWER_RECORDS } from '@keelson/shared/errors'
 import { PREVIOUS_RELEASE } from '@keelson/shared/model'
 import {
@@ -15,6 +16,7 @@ import {
   type Write,
 } from './records.ts'
 import { NEW_IN_SCHEMA_26, type NewFeatures } from './schema-features.ts'
+import { withQuorumHistory, withSoleCopies } from './schema-sole-copies.ts'
 import { createSectionParser } from './shared-facts.ts'
 
 /** The difference between a schema version and the previous one. */
@@ -200,6 +202,7 @@ const CHANGES_BY_VERSION: Readonly<Record<number, SchemaChange>> = {
   },
   25: { adds: ['networkSecret'] },
   26: additive(NEW_IN_SCHEMA_26, []),
+  27: { kinds: ['volume'], upgrade: withSoleCopies, downgrade: withQuorumHistory },
 }
 
 const NEWEST = Math.max(...Object.keys(CHANGES_BY_VERSION).map(Number))

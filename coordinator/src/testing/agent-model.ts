@@ -33,8 +33,8 @@ export interface NodeBehavior {
   /** The VMs that run on the node, for a node that follows them with `updateGuests`. */
   readonly guests?: ReadonlySet<string>
   /**
-   * Also reports the results of downloads, backup jobs, disk copies, disk tasks and new replica
-   * epochs. Otherwise the test reports them when it wants them to end.
+   * Also reports the results of downloads, backup jobs, disk copies and disk tasks. Otherwise the
+   * test reports them when it wants them to end.
    */
   readonly finishesTasks?: boolean
   /** Overrides fields of a node item's report. */
@@ -140,7 +140,9 @@ function reportDrbd(replica: DesiredReplica, behavior: NodeBehavior): Partial<Ob
   return {
     replication: replicationState(replica, faults)!,
     ...(verifyToken && canVerify && { verifiedToken: verifyToken }),
-    ...(behavior.finishesTasks && { epoch }),
+    epoch,
+    configured: true,
+    copies: replica.replication.copies ?? 0,
   }
 }
 

@@ -2,7 +2,12 @@
  * Parses a golden test script's `observed` line, such as `volume/data=Ready,size=1GiB`, into the
  * entries of an agent report.
  */
-import type { ItemPhase, ObservedState, SnapshotMethod } from '@keelson/shared/model'
+import type {
+  ItemPhase,
+  ObservedReplica,
+  ObservedState,
+  SnapshotMethod,
+} from '@keelson/shared/model'
 import { contentUidOf, parseSize } from '@keelson/shared/model'
 import { deriveDesiredState } from '../nodes/dispatch/index.ts'
 import type { StateView } from '../state/index.ts'
@@ -57,6 +62,7 @@ export function parseItems(
         }),
         ...((phase === 'Ready' || text('role') !== '') &&
           replicationItem(flawed(state, node, name, text))),
+        ...appliedEpoch(state, node, name),
       })
     }),
     snapshots: of('snapshot').map(({ name, phase, size, text }) => {
@@ -69,6 +75,14 @@ export function parseItems(
       })
     }),
   }
+}
+
+/** The node has applied its latest desired state. */
+function appliedEpoch(state: StateView, node: string, name: string): Partial<ObservedReplica> {
+  const { replication } =
+    deriveDesiredState(state, node).replicas.find(({ volume }) => volume === name) ?? {}
+  if (!replication) return {}
+  return { epoch: replication.epoch ?? 0, configured: true, copies: replication.copies ?? 0 }
 }
 
 /** A replicated device in its desired state, except for the deviations in the text. */

@@ -42,7 +42,7 @@ export function decideRecordObserved(
 
   for (const item of observed.replicas) {
     revokeOffConfirmations(draft, node, item)
-    recordReplica(draft, node, item, observed.full)
+    recordReplica(draft, node, item)
   }
 
   for (const item of observed.snapshots) recordSnapshot(draft, node, item)

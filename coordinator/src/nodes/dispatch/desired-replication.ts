@@ -1,4 +1,5 @@
 /** Derives the DRBD configuration of one replica from the cluster state. */
+
 import { createHmac } from 'node:crypto'
 import {
   contentUidOf,
@@ -7,20 +8,22 @@ import {
   hasSnapshotCopy,
   isClearingForRollback,
   isDiskful,
+  isRetired,
   type Replica,
   sourceOf,
   type Volume,
   type VolumeVerification,
 } from '@keelson/shared/model'
 import { pairSecret } from '@keelson/shared/pki'
-import { isFormerPeer, readsAsZeros, shouldClearOutdated } from '../../kinds/index.ts'
+import { isFormerPeer, isReplaced, readsAsZeros, shouldClearOutdated } from '../../kinds/index.ts'
 import {
   connectedReplicas,
   firstReplica,
-  needsQuorum,
+  isLimitedToTwoNodes,
   parkedNode,
   replicationAddressProblem,
   replicationProfileOf,
+  requiredCopies,
   type StateView,
 } from '../../state/index.ts'
 
@@ -34,19 +37,21 @@ export function desiredReplication(
   replica: Replica,
 ): DesiredReplication | undefined {
   const own = state.nodes.get(replica.node)?.status.replication
-  if (!own || replica.drbdNodeId === undefined || replica.phase === 'Deleting') return undefined
+  if (!own || replica.drbdNodeId === undefined) return undefined
+  if (replica.phase === 'Deleting' && !isRetired(volume, replica)) return undefined
   if (isClearingForRollback(volume)) return undefined
 
   const { attachments = [], discardingNode, verification } = volume.status
   const secret = secretOf(state, volume)
   const policy = state.classes.get(volume.spec.storageClass)?.spec.replication ?? {}
-  const parked = parkedNode(state, volume) === replica.node
-  const connected = connectedReplicas(state, volume)
+  const parked = parkedNode(state, volume) === replica.node || isRetired(volume, replica)
+  const connected = configuredReplicas(state, volume)
   const peers = parked ? [] : connected.flatMap((peer) => desiredPeer(state, volume, replica, peer))
   const firstSync = firstSyncOf(state, volume, replica)
   const shared = attachments.find(({ expiresAt }) => expiresAt !== undefined)?.expiresAt
   const forced = attachments.find((one) => one.node === replica.node && one.overridesQuorum)
   const writer = volume.status.writers?.find(({ node }) => node === replica.node)
+  const copies = requiredCopies(state, volume, replica.node)
   return {
     address: own.address,
     peers,
@@ -57,11 +62,12 @@ export function desiredReplication(
         ])
       : secret,
     protocol: policy.protocol ?? 'C',
-    quorum: needsQuorum(state, volume),
+    quorum: copies !== undefined && own.quorum,
+    ...(copies !== undefined && { copies }),
     onNoQuorum: policy.onNoQuorum ?? 'SuspendIO',
     options: policy.options ?? {},
     ...(firstSync && { firstSync }),
-    primary: !parked && attachments.some(({ node }) => node === replica.node),
+    primary: !parked && writer?.stage === 'Attached',
     ...(shared !== undefined && { twoPrimariesUntil: shared }),
     syncPaused: isCopyHeld(volume, replica),
     parked,
@@ -73,6 +79,25 @@ export function desiredReplication(
     ...(writer?.isUnconfirmed && { unconfirmed: true }),
     ...(shouldClearOutdated(volume, replica) && { clearOutdated: true }),
   }
+}
+
+/**
+ * A retired replica stays in its peers' configuration, so that DRBD tracks the writes that it
+ * misses in case it has to rejoin. DRBD 8.4 has room for one peer only, and resyncs any other.
+ */
+function configuredReplicas(state: StateView, volume: Volume): readonly Replica[] {
+  const connected = connectedReplicas(state, volume)
+  if (isLimitedToTwoNodes(state, volume)) return connected
+
+  return volume.status.replicas.filter(
+    (replica) => connected.includes(replica) || isRetired(volume, replica),
+  )
+}
+
+/** Whether `own` must not connect to `peer`. */
+function isRefused(volume: Volume, own: Replica, peer: Replica): boolean {
+  const { node } = peer
+  return isRetired(volume, peer) || isReplaced(volume, node) || isFormerPeer(volume, own.node, node)
 }
 
 /** An administrator has paused all of the volume's resyncs, or the one to this node is queued. */
@@ -93,7 +118,7 @@ function desiredPeer(state: StateView, volume: Volume, own: Replica, peer: Repli
   const record = state.nodes.get(node)
   const isUnusable = record && (!replicationProfileOf(record) || replicationAddressProblem(record))
   const address =
-    isUnusable || isFormerPeer(volume, own.node, node)
+    isUnusable || isRefused(volume, own, peer)
       ? placeholderAddress(state, own.node, nodeId)
       : record?.status.replication?.address
 

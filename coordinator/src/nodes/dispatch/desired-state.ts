@@ -12,6 +12,7 @@ import {
   type Intent,
   isClearingForRollback,
   isDiskful,
+  isRetired,
   type Replica,
   sourceOf,
   storageNameOf,
@@ -175,6 +176,7 @@ function desiredReplica(state: StateView, volume: Volume, replica: Replica): Des
   const filesystem = filesystemOf(state, volume, replica)
   const { migration, storageName, temporaryFor } = volume.status
   const offline = migration?.stage === 'Copying' && !migration.vm && !replication
+  const isReleased = replica.phase === 'Deleting' && !isRetired(volume, replica)
   return {
     volumeUid: replica.staleContentUid ?? contentUidOf(volume),
     volume: storageNameOf(volume),
@@ -182,7 +184,7 @@ function desiredReplica(state: StateView, volume: Volume, replica: Replica): Des
     role: replica.role,
     sizeBytes: volume.spec.sizeBytes,
     sourceSnapshotUid: source?.meta.uid ?? '',
-    intent: replica.phase === 'Deleting' || isClearingForRollback(volume) ? 'Absent' : 'Present',
+    intent: isReleased || isClearingForRollback(volume) ? 'Absent' : 'Present',
     provisioned,
     ...(replica.drbdNodeId !== undefined && { drbdNodeId: replica.drbdNodeId }),
     ...(replica.drbdMinor !== undefined && { drbdMinor: replica.drbdMinor }),

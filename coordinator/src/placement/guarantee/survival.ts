@@ -1,5 +1,5 @@
 /** Computes the data, quorum votes and replicas that a volume keeps when nodes are lost. */
-import { enablesQuorum, isMajority } from '../../state/index.ts'
+import { copiesFor } from '../../state/index.ts'
 import type { Fleet, PlacedVolume } from '../fleet/index.ts'
 import type { VolumeVotes } from './rules.ts'
 
@@ -21,7 +21,7 @@ export interface VolumeSurvival {
 export function evaluateVolumeSurvival(
   { poolNode }: Fleet,
   volume: PlacedVolume,
-  { quorumMode = 'Auto', stale, tiebreakers }: VolumeVotes,
+  { stale, tiebreakers }: VolumeVotes,
   lost: Uint8Array,
 ): VolumeSurvival {
   let replicas = 0
@@ -39,7 +39,7 @@ export function evaluateVolumeSurvival(
   }
 
   const allVotes = volume.pools.length + tiebreakers.length
-  const quorumSatisfied = !enablesQuorum(quorumMode, allVotes) || isMajority(votes, allVotes)
+  const quorumSatisfied = volume.pools.length - replicas < copiesFor(volume.pools.length)
   return { replicas, upToDate, votes, allVotes, usable: upToDate > 0 && quorumSatisfied }
 }
 

@@ -9,7 +9,7 @@ import {
   type StoragePool,
   type Volume,
 } from '@keelson/shared/model'
-import { vmDefaultsOf, volumeCauses, whyMembershipFrozen } from '../../kinds/index.ts'
+import { vmDefaultsOf, volumeCauses, whyNoneCurrent } from '../../kinds/index.ts'
 import {
   createSelection,
   hasUnchosenSingleReplica,
@@ -57,7 +57,7 @@ function staleVolumes(state: StateView): FindingGroup {
     commandOfMany: 'keelson volume list',
     isOutage: true,
     cases: degraded(state.volumes).flatMap((volume) => {
-      const frozen = whyMembershipFrozen(state, volume)
+      const frozen = whyNoneCurrent(state, volume)
       if (!frozen) return []
 
       return {

@@ -2,13 +2,14 @@
  * Derives a node's behavior in the agent model from the cluster state, for tests of long-running
  * operations: an offline node is powered off, and a replica syncs only from a current peer.
  */
+import type { DesiredPeer } from '@keelson/shared/model'
 import {
   type DesiredReplica,
   type ObservedState,
   type Replica,
   wasProvisioned,
 } from '@keelson/shared/model'
-import { isOnline } from '../../kinds/index.ts'
+import { isOnline, isReplaced } from '../../kinds/index.ts'
 import { deriveDesiredState } from '../../nodes/dispatch/index.ts'
 import type { StateView } from '../../state/index.ts'
 import { convergedReport } from '../agent-model.ts'
@@ -36,8 +37,9 @@ export function isUpToDate(replica: Replica): boolean {
 }
 
 function drbdFaults(state: StateView, node: string, desired: DesiredReplica): ReplicationFaults {
-  const { firstSync, parked, peers, quorum } = desired.replication!
-  const { replicas } = state.volumes.get(state.nodeIndex.volumeByUid(desired.volumeUid)!)!.status
+  const { copies = 1, firstSync, parked, peers, quorum } = desired.replication!
+  const volume = state.volumes.get(state.nodeIndex.volumeByUid(desired.volumeUid)!)!
+  const { replicas } = volume.status
   const replicaOn = (name: string): Replica => replicas.find((one) => one.node === name)!
 
   const own = replicaOn(node)
@@ -48,21 +50,24 @@ function drbdFaults(state: StateView, node: string, desired: DesiredReplica): Re
   const reachable = dataPeers.filter((peer) => isOnline(state, peer.node) && wasProvisioned(peer))
   const reachesAll = reachable.length === dataPeers.length
   const hasData =
-    isUpToDate({ ...own, ...own.lastWords }) ||
+    isUpToDate(own) ||
+    own.replication?.disk === 'Unconfigured' ||
     (wasProvisioned(own) && (reachable.some(isUpToDate) || (firstSync && reachesAll)))
 
   const isSyncing = desired.role === 'Diskful' && !parked && !hasData
 
-  const apart = new Map(
-    peers.filter((peer) => !isOnline(state, peer.node)).map((peer) => [peer.node, 0]),
-  )
+  // A placeholder address, on either side, keeps two nodes apart.
+  const isRefused = ({ address, node: peer }: DesiredPeer): boolean =>
+    address.startsWith('203.0.113.') || !isOnline(state, peer) || isReplaced(volume, node)
 
-  const voters = peers.filter(({ role }) => role !== 'Diskless')
-  const absent = voters.filter((peer) => apart.has(peer.node))
+  const apart = new Map(peers.filter(isRefused).map((peer) => [peer.node, 0]))
+
+  const inSync = reachable.filter((peer) => isUpToDate(peer) && !apart.has(peer.node))
+  const diskCount = inSync.length + Number(desired.role === 'Diskful' && !isSyncing)
   return {
     apart,
     ...(isSyncing && { disk: 'Inconsistent' }),
-    ...(quorum && { quorum: absent.length * 2 <= voters.length }),
+    ...(quorum && { quorum: diskCount >= copies }),
   }
 }
 

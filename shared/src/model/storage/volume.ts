@@ -4,51 +4,28 @@ import type { DesiredTransfer } from '../../gen/model/agent.ts'
 import type * as contract from '../../gen/model/volume.ts'
 import { flatName } from '../scoped-names.ts'
 
-/** Why a replica is not known to have every acknowledged write. */
-export type QuorumHistory =
-  /** Another node may have written without it. */
-  | 'Absent'
-  /** It has voted without having the data. */
-  | 'Unsynced'
-  /** Only in records from before 0.5.0, on a replica that is current. */
-  | 'Outvoted'
-
-/** The voters in a node's DRBD configuration. */
-export interface Membership {
-  /** Sorted node names. */
-  readonly voters: readonly string[]
-  /** Whether quorum is enabled. */
-  readonly hasQuorum: boolean
-}
-
-/** A node that may write to a volume, or whose last writes are not accounted for yet. */
+/** A node that is attached, or has not acknowledged its detach. */
 export interface PossibleWriter {
   readonly node: string
-  /** `Released` once the node has acknowledged its detach. */
-  readonly stage: 'Attached' | 'Detaching' | 'Released'
-  /** Every membership under which it may be writing. */
-  readonly memberships: readonly Membership[]
-  /** It was outvoted when the volume failed over or changed voters, and has not been seen since. */
-  readonly wasOutvoted?: boolean
-  /** When the node had last reported on the volume at that moment. */
-  readonly lastReportedAt?: number
-  /** It has no data of its own, and has reached no current replica since its attach or reboot. */
+  /**
+   * Waiting: not promoted until it is proven to read current data. Replaced: detached while it was
+   * unreachable, so its peers are told to refuse it. CutOff: enough of them do.
+   */
+  readonly stage: 'Waiting' | 'Attached' | 'Detaching' | 'Replaced' | 'CutOff'
+  /** It was promoted, but needs a new proof: after dual-primary mode, or a reboot without data. */
   readonly isUnconfirmed?: boolean
 }
 
-/** One copy or tiebreaker of a volume on one node. */
+/** One copy or diskless client of a volume on one node. */
 export interface Replica extends contract.Replica {
-  /**
-   * The last reported data state, kept while the node cannot report one: after a boot, or without
-   * its disk. Only for decisions; not shown to users.
-   */
-  readonly lastWords?: Pick<Replica, 'replication' | 'reportedAt'>
   /** Sent to the node. It changes whenever the coordinator needs a new report. */
   readonly epoch?: number
-  /** The epoch of the last report; unset for an agent before 0.5.0. */
+  /** The epoch of the last report. */
   readonly reportedEpoch?: number
-  /** Unset for a replica that is known to have every acknowledged write. */
-  readonly quorumHistory?: QuorumHistory
+  /** The kernel had the configuration of that epoch. */
+  readonly isConfigured?: boolean
+  /** The disks that DRBD on the node requires for a write; unset for an agent of 0.5.0. */
+  readonly enforcedCopies?: number
   /** The content that the node has to delete when it returns, because it missed a rollback. */
   readonly staleContentUid?: string
   /** What the replica will take in its pool once its first data has been copied. */
@@ -110,8 +87,8 @@ export interface VolumeStatus extends contract.VolumeStatus {
   /** Both ends of an interrupted move stayed in one failure domain; healing moves one away. */
   readonly crowdedNodes?: readonly string[]
   readonly writers?: readonly PossibleWriter[]
-  /** A stale replica may have DRBD quorum, so quorum does not prove that a replica is current. */
-  readonly isQuorumUntrusted?: boolean
+  /** The disks that have each write, apart from sole copies; unset for two. */
+  readonly copies?: number
   readonly replicas: readonly Replica[]
 }
 
@@ -210,6 +187,12 @@ export function isRestoring({ status }: Volume): boolean {
   return status.conditions.some(({ type }) => type === RESTORING)
 }
 
+/** Whether the replica has left the volume, but keeps its data for now. */
+export function isRetired({ status }: Volume, replica: Replica): boolean {
+  const hasLeft = replica.phase === 'Deleting' && isDiskful(replica)
+  return hasLeft && (status.retiredNodes?.includes(replica.node) ?? false)
+}
+
 /** Whether a replica holds data. */
 export function isDiskful({ role }: Pick<Replica, 'role'>): boolean {
   return role === 'Diskful'
@@ -232,10 +215,9 @@ function isWhole({ phase, replication }: Replica, others: readonly Replica[]): b
 }
 
 /**
- * A volume's phase, derived from its replicas. A missing tiebreaker makes it Degraded, like a
- * missing replica: the next failure may stop it. So do disconnected replicas: writes to one do not
- * reach the others. A tiebreaker alone does not make it usable, and a diskless replica affects only
- * its own node. `wanted` is the desired replica count: a forgotten node leaves one replica missing.
+ * A volume's phase, derived from its replicas. Disconnected replicas make it Degraded, like a
+ * missing one: writes to one do not reach the others. A diskless replica affects only its own node.
+ * `wanted` is the desired replica count: a forgotten node leaves one replica missing.
  */
 export function volumePhase(
   deleting: boolean,

@@ -3,6 +3,7 @@
  * stay, each on one replica, so that the next backup can find the changed blocks. Losing a base
  * only makes the next backup a full one.
  */
+
 import {
   BASE_LABEL,
   backupOrder,
@@ -27,7 +28,7 @@ import {
   disconnectedFromWriter,
   disconnectedReplicaPair,
 } from '../../storage/replica/connections.ts'
-import { replicasNewerThan } from '../../storage/replica/newer-data.ts'
+import { nodesNewerThan } from '../../storage/replica/current-replicas.ts'
 import { dataReplicas } from '../../storage/replica/preconditions.ts'
 import { copyOn } from '../../storage/replica/snapshot-copies.ts'
 import { writerNodes } from '../../storage/snapshot/consistency-group.ts'
@@ -124,7 +125,7 @@ function isCurrent(state: StateView, volume: Volume, replica: Replica): boolean 
     volume.status.discardingNode !== node &&
     (!cannotSuspend(volume) || writerNodes(volume).join() === node) &&
     !disconnectedFromWriter(volume, node) &&
-    replicasNewerThan(state, volume, replica).length === 0
+    nodesNewerThan(state, volume, replica).length === 0
   )
 }
 

@@ -1,8 +1,14 @@
 /** Decides whether an Offline node may be powered off without an administrator. */
-import { isDiskful, type Node, type Volume } from '@keelson/shared/model'
-import { countByPhase, createSelection, type StateView } from '../../../state/index.ts'
+
+import type { Node, Volume } from '@keelson/shared/model'
+import {
+  countByPhase,
+  createSelection,
+  keepsMajority,
+  type StateView,
+} from '../../../state/index.ts'
 import { currentOffConfirmation, isOnline, isShutDown } from '../../common/lookup.ts'
-import { replicasNewerThan } from '../../storage/replica/newer-data.ts'
+import { replicasWithAllWrites } from '../../storage/replica/current-replicas.ts'
 import { connectedPeerOf } from '../../storage/replica/unreachable-node.ts'
 import { needsPlacement } from '../../vms/vm/phase.ts'
 import { workloadsReleasedBy } from '../node/confirm-off.ts'
@@ -115,33 +121,10 @@ export function isNodeAlive(state: StateView, node: string): boolean {
   return isOnline(state, node) || connectedPeer(state, node) !== undefined
 }
 
-/**
- * Whether the volume's data would survive the loss of `node`: another online node has an UpToDate
- * replica, and `node` is not known to have newer data than that replica.
- */
+/** Whether another online replica has every write, and could prove it without `node`. */
 export function hasSurvivor(state: StateView, volume: Volume, node: string): boolean {
-  return volume.status.replicas.some((replica) => {
-    if (replica.node === node || !isDiskful(replica) || replica.phase === 'Deleting') return false
-
-    if (replica.replication?.disk !== 'UpToDate') return false
-
-    // If the replica's node was offline too, the replica may have missed the last writes of `node`.
-    if (!stayedOnline(state, replica.node, node)) return false
-
-    const newerReplicas = replicasNewerThan(state, volume, replica)
-    return !newerReplicas.some((newer) => newer.node === node)
-  })
-}
-
-/**
- * Whether `peer` is online, and has been without interruption since `node` went offline. Otherwise
- * the peer may have missed writes that `node` made but could not report.
- */
-function stayedOnline({ nodes }: StateView, peer: string, node: string): boolean {
-  // While `node` is not offline, the default of infinity lets every online peer pass.
-  const { offlineSince = Number.POSITIVE_INFINITY } = nodes.get(node)?.status ?? {}
-  const ready = nodes.get(peer)?.status.conditions.find(({ type }) => type === 'Ready')
-  return ready?.status === 'True' && ready.lastTransitionAt <= offlineSince
+  const hasOtherCopy = replicasWithAllWrites(state, volume).some((replica) => replica.node !== node)
+  return hasOtherCopy && keepsMajority(state, volume, [node])
 }
 
 /**

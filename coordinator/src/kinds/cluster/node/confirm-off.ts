@@ -3,11 +3,14 @@
  * and still writing, so its volumes cannot be used elsewhere. The confirmation ends when the agent
  * or DRBD reconnects.
  */
-import { isDiskful, isLinked, type Node, type ObservedReplica } from '@keelson/shared/model'
-import { createDraft, type Draft, needsQuorum, type StateView } from '../../../state/index.ts'
+
+import { isLinked, type Node, type ObservedReplica } from '@keelson/shared/model'
+import { createDraft, type Draft, type StateView } from '../../../state/index.ts'
 import type { CommandOf, Decision, ReleasedWorkloads } from '../../common/command.ts'
 import { currentOffConfirmation, findNode } from '../../common/lookup.ts'
 import { refuseInvalid, refuseOccupied } from '../../common/refuse.ts'
+import { dataReplicas } from '../../storage/replica/preconditions.ts'
+import { findSoleCopy } from '../../storage/replica/sole-copies.ts'
 import { isUsedOn } from '../../storage/replica/unreachable-node.ts'
 import { nodeLossImpact } from './remove-lost.ts'
 import { RETRY_AFTER_POWER_OFF_HINT, refuseStillReplicating } from './still-running.ts'
@@ -87,10 +90,8 @@ function refuseStillReachable(state: StateView, { meta, status }: Node): void {
 }
 
 /**
- * The replicated volumes that could lose writes if the node is wrongly confirmed to be off.
- *
- * A node that is only partitioned keeps writing to the volumes that it uses, unless the loss of
- * DRBD quorum stops it. A failover to another replica would discard those writes.
+ * The replicated volumes of which the node may be the sole copy. If it is wrongly confirmed to be
+ * off, it keeps writing to them; either way, they wait for its return.
  */
 export function volumesAtRiskOn(state: StateView, node: string): readonly string[] {
   // Repeating a confirmation puts nothing more at risk.
@@ -98,12 +99,8 @@ export function volumesAtRiskOn(state: StateView, node: string): readonly string
 
   return [...state.nodeIndex.volumesOn(node)].filter((name) => {
     const volume = state.volumes.get(name)!
-    const { isQuorumUntrusted, replicas } = volume.status
-    const hasSeveralReplicas = replicas.filter(isDiskful).length >= 2
-    if (!isUsedOn(volume, node) || !hasSeveralReplicas) return false
-
-    const wouldQuorumStopWrites = !isQuorumUntrusted && needsQuorum(state, volume)
-    return !wouldQuorumStopWrites
+    const soleCopy = findSoleCopy(volume, node)
+    return soleCopy !== undefined && !soleCopy.remote && dataReplicas(volume).length >= 2
   })
 }
 
@@ -113,7 +110,7 @@ export function volumesAtRiskOn(state: StateView, node: string): readonly string
  * that must wait for the node to return, because only it has their newest data.
  */
 export function workloadsReleasedBy(state: StateView, node: string): ReleasedWorkloads {
-  const { lost: waiting } = nodeLossImpact(state, node, { isFenced: true })
+  const { lost: waiting } = nodeLossImpact(state, node)
 
   const isReleasedByFencing = (name: string) => {
     const volume = state.volumes.get(name)!

@@ -19,12 +19,9 @@ import { findNode, findPool } from '../../common/lookup.ts'
 import { pendingExpendableSnapshots } from '../../storage/replica/busy.ts'
 import { followsItsDisks } from '../../storage/replica/offline-move.ts'
 import { snapshotsOn } from '../../storage/replica/snapshot-copies.ts'
+import { withStatus } from '../../storage/replica/status.ts'
 import { isUsedOn } from '../../storage/replica/unreachable-node.ts'
-import {
-  volumeSubject,
-  withoutAttachment,
-  withStatus,
-} from '../../storage/replica/volume-record.ts'
+import { volumeSubject, withoutAttachment } from '../../storage/replica/volume-record.ts'
 import { localVolumesOf, needsDiskMoves, planDiskMoves } from '../../vms/vm/local-disks.ts'
 import { asMigrated } from '../../vms/vm/migration.ts'
 import { type DrainTarget, summarizeBlockers, workloadsOn } from '../rebalance/drain-target.ts'

@@ -11,11 +11,10 @@ import {
   type Replica,
   type Volume,
 } from '@keelson/shared/model'
-import { countVotes, needsQuorum, type StateView, votersOf } from '../../../state/index.ts'
+import { keepsMajority, type StateView, stayingReplicas } from '../../../state/index.ts'
 import { findNode } from '../../common/lookup.ts'
 import { isImageCopy } from '../../storage/image-copy/index.ts'
-import { isConnected } from '../../storage/replica/connections.ts'
-import { replicasNewerThan } from '../../storage/replica/newer-data.ts'
+import { showsAllWrites } from '../../storage/replica/current-replicas.ts'
 import { transfersOn } from '../../storage/replica/transfer.ts'
 
 /** A reason against a reboot: the text before the affected resources' names, and the remedy. */
@@ -106,7 +105,7 @@ function harmTo(state: StateView, volume: Volume, node: string): Harm | undefine
   return (
     harmToData(state, volume, local) ??
     harmToWorkload(volume, local) ??
-    harmToQuorum(state, volume, local) ??
+    harmToProof(state, volume, local) ??
     harmToResyncs(local)
   )
 }
@@ -125,9 +124,9 @@ function harmToData(state: StateView, volume: Volume, local: Replica): Harm | un
     return ['no other node has a replica of', 'add a replica elsewhere, or move it away']
   }
 
-  const isBehind = (other: Replica) =>
-    replicasNewerThan(state, volume, other).some((newer) => newer.node === local.node)
-  if (others.some((other) => isReadyAndOnline(state, other) && !isBehind(other))) return undefined
+  const hasAllWrites = (other: Replica): boolean =>
+    isReadyAndOnline(state, other) && showsAllWrites(state, volume, other)
+  if (others.some(hasAllWrites)) return undefined
 
   return [
     `${describeReplicas(state, others)}: no other node has the newest data of`,
@@ -177,33 +176,21 @@ function harmToWorkload({ status }: Volume, { node, replication }: Replica): Har
 }
 
 /**
- * Returns [problem, remedy] if rebooting the node of the `local` replica would cost the volume its
- * DRBD quorum. The caller completes the problem by appending, for example, " volume db".
+ * Returns [problem, remedy] if too few replicas would be left to prove that they have every write.
+ * The caller completes the problem by appending, for example, " volume db".
  */
-function harmToQuorum(state: StateView, volume: Volume, local: Replica): Harm | undefined {
-  const voters = votersOf(state, volume)
-  if (!voters.includes(local) || !needsQuorum(state, volume)) return undefined
+function harmToProof(state: StateView, volume: Volume, local: Replica): Harm | undefined {
+  if (!isDiskful(local) || keepsMajority(state, volume, [local.node])) return undefined
 
-  const others = voters.filter((other) => other !== local)
-
-  // Find the votes that are missing already. A replica that is not Ready still votes, as long as
-  // its node is online and DRBD is connected to it.
-  const missingVoters = others.filter(
-    (other) =>
-      !isReadyAndOnline(state, other) &&
-      (isOffline(state, other) || !isConnected(local, other.node)),
+  const missing = stayingReplicas(state, volume).filter(
+    (other) => other !== local && !isReadyAndOnline(state, other),
   )
 
-  const votesAfterReboot = countVotes(
-    state,
-    volume,
-    (voter) => voter !== local && !missingVoters.includes(voter),
-  )
-  if (votesAfterReboot.hasMajority) return undefined
+  // With all replicas Ready, the record is waiting for a writer, which does not run here.
+  if (missing.length === 0) return undefined
 
-  const problem = `only ${votesAfterReboot.present} of ${votesAfterReboot.total} votes would be left, losing quorum for`
-  if (missingVoters.length === 0) return [problem, 'add a replica or a tie-breaker']
-  return [`${describeReplicas(state, missingVoters)}: ${problem}`, remedy(state, missingVoters)]
+  const problem = `${describeReplicas(state, missing)}: too few replicas would be left of`
+  return [problem, remedy(state, missing)]
 }
 
 /**

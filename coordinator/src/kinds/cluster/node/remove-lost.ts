@@ -14,6 +14,7 @@ import {
   isHidden,
   isJoining,
   isMovingOffline,
+  isRetired,
   type Replica,
   type Snapshot,
   snapshotCopies,
@@ -27,17 +28,13 @@ import type { CommandOf, Decision, NodeLossImpact } from '../../common/command.t
 import { findNode } from '../../common/lookup.ts'
 import { refuseProtected } from '../../common/protection.ts'
 import { isImageCopy } from '../../storage/image-copy/index.ts'
-import { hasPeerWithAllWrites } from '../../storage/replica/newer-data.ts'
+import { mayHaveOnlyCopy, withoutLostReplica } from '../../storage/replica/lost-replica.ts'
 import { dataReplicas } from '../../storage/replica/preconditions.ts'
-import { mayHaveWrittenAlone } from '../../storage/replica/safety-rule.ts'
+import { retiredReplicas } from '../../storage/replica/retirement.ts'
 import { restoreInProgress, withAdoptedCopies } from '../../storage/replica/snapshot-copies.ts'
+import { withStatus } from '../../storage/replica/status.ts'
 import { isUsedOn } from '../../storage/replica/unreachable-node.ts'
-import {
-  putVolume,
-  volumeSubject,
-  withoutAttachment,
-  withStatus,
-} from '../../storage/replica/volume-record.ts'
+import { putVolume, volumeSubject, withoutAttachment } from '../../storage/replica/volume-record.ts'
 import { dropSnapshots } from '../../storage/snapshot/consistency-group.ts'
 import { markSnapshotDeleting, putSnapshot } from '../../storage/snapshot/records.ts'
 import { recreateIfEmptied } from '../../storage/snapshot/rollback.ts'
@@ -60,14 +57,9 @@ import { refuseStillReplicating } from './still-running.ts'
 
 /**
  * The impact if the node never returns: `lost` lists the volumes and snapshots that lose data, and
- * `degraded` the volumes that only lose a replica. Writes that the node may have made while it was
- * unreachable count as lost data, except with `isFenced`, because fencing gives those writes up.
+ * `degraded` the volumes that only lose a replica.
  */
-export function nodeLossImpact(
-  state: StateView,
-  node: string,
-  { isFenced = false } = {},
-): NodeLossImpact {
+export function nodeLossImpact(state: StateView, node: string): NodeLossImpact {
   const lost: string[] = []
   const degraded: string[] = []
   for (const name of [...state.nodeIndex.volumesOn(node)].sort()) {
@@ -80,11 +72,10 @@ export function nodeLossImpact(
     if (!isDiskful(local)) continue
 
     // A replica that is being deleted matters only if a rollback or restore depends on this node.
-    if (local.phase === 'Deleting' && !isLastRestoreSource(state, volume, node)) continue
+    const isReleased = local.phase === 'Deleting' && !isRetired(volume, local)
+    if (isReleased && !isLastRestoreSource(state, volume, node)) continue
 
-    const losesData =
-      isLastCopy(state, volume, local) || (!isFenced && mayHaveWrittenAlone(state, volume, node))
-    if (losesData) lost.push(name)
+    if (isLastCopy(state, volume, local)) lost.push(name)
     else degraded.push(name)
   }
 
@@ -100,7 +91,7 @@ export function isLastCopy(state: StateView, volume: Volume, replica: Replica): 
   if (isMovingOffline(volume)) return !isJoining(volume, replica)
 
   // A replica of size 0 has not been created yet, and so has no data.
-  return replica.sizeBytes > 0 && !hasPeerWithAllWrites(state, volume, replica)
+  return replica.sizeBytes > 0 && mayHaveOnlyCopy(state, volume, replica)
 }
 
 /**
@@ -109,7 +100,7 @@ export function isLastCopy(state: StateView, volume: Volume, replica: Replica): 
  */
 function isLastRestoreSource(state: StateView, volume: Volume, node: string): boolean {
   const isRestoring = !!volume.status.rollback || awaitsFirstSync(state, volume)
-  return isRestoring && !hasCopyLeft(state, volume, withoutNode(volume, node))
+  return isRestoring && !hasCopyLeft(state, volume, withoutNode(state, volume, node, 0))
 }
 
 /**
@@ -309,7 +300,10 @@ function removeNextBatch(draft: Draft, node: string): boolean {
  */
 function hasReplicaElsewhere(state: StateView, name: string, node: string): boolean {
   const volume = state.volumes.get(name)!
-  const copies = isMovingOffline(volume) ? countedReplicas(volume) : dataReplicas(volume)
+  const copies = isMovingOffline(volume)
+    ? countedReplicas(volume)
+    : [...dataReplicas(volume), ...retiredReplicas(volume)]
+
   return copies.some((copy) => copy.node !== node)
 }
 
@@ -419,7 +413,7 @@ function removeLostReplica(draft: Draft, before: Volume, node: string): void {
   // copy on the destination must not count as a survivor, so the next transaction checks again.
   if (isMovingOffline(before)) return
 
-  const afterLoss = withoutNode(volume, node)
+  const afterLoss = withoutNode(draft.state, volume, node, draft.stamp.now)
   if (!hasCopyLeft(draft.state, volume, afterLoss)) {
     const hasSnapshotsLeft = dropAllSnapshots(draft, volume)
     if (!hasSnapshotsLeft) loseVolume(draft, afterLoss, node)
@@ -487,8 +481,8 @@ export function dropAllSnapshots(draft: Draft, volume: Volume): boolean {
 }
 
 /** The volume without the node's replica and attachment. */
-export function withoutNode(volume: Volume, node: string): Volume {
-  const { discardingNode, replicas } = volume.status
+export function withoutNode(state: StateView, volume: Volume, node: string, now: number): Volume {
+  const { discardingNode } = volume.status
 
   // `discardingNode` is the split-brain victim, which is to discard its changes. That choice is
   // cancelled if the victim itself is removed, or if no other replica is left to resync it from.
@@ -496,8 +490,7 @@ export function withoutNode(volume: Volume, node: string): Volume {
     (replica) => replica.node !== node && replica.node !== discardingNode,
   )
 
-  return withStatus(withoutAttachment(volume, node), {
-    replicas: replicas.filter((replica) => replica.node !== node),
+  return withStatus(withoutAttachment(withoutLostReplica(state, volume, node, now), node), {
     discardingNode: discardingNode === node || !hasSurvivor ? undefined : discardingNode,
   })
 }

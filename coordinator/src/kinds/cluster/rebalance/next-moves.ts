@@ -16,7 +16,7 @@ import { fleetView } from '../../../placement/index.ts'
 import type { RebalanceRecord, StateView } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
 import { pendingExpendableSnapshots } from '../../storage/replica/busy.ts'
-import { hasAcknowledged, isReporting } from '../../storage/replica/epochs.ts'
+import { isFresh, isReporting } from '../../storage/replica/epochs.ts'
 import { hasOnlySnapshotsOn } from '../../storage/replica/move-start.ts'
 import { isConfirmedOff, isUsedOn } from '../../storage/replica/unreachable-node.ts'
 import { bandwidthAt, remainingDebt } from './bandwidth.ts'
@@ -142,7 +142,7 @@ export function awaitedReport(state: StateView, move: Move): Wait | undefined {
   // may be the one that replaces it.
   const unacknowledged = replicas.find(
     (replica) =>
-      replica.phase === 'Ready' && isReporting(state, replica) && !hasAcknowledged(replica),
+      replica.phase === 'Ready' && isReporting(state, replica) && !isFresh(state, replica),
   )
 
   return (

@@ -2,11 +2,11 @@
  * Compares a restored volume with a node's first report on it. Since the backup, the volume may
  * have been detached, and written on nodes that its record does not list.
  */
+
 import {
   contentUidOf,
   isLinked,
   type ObservedReplica,
-  type Replica,
   type ReplicationState,
   type Volume,
 } from '@keelson/shared/model'
@@ -17,22 +17,17 @@ import {
   type StateView,
 } from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
-import { withCurrent } from '../../storage/replica/current-replicas.ts'
 import { withNewEpoch } from '../../storage/replica/epochs.ts'
 import { wasRemovedAfterBackup, withFormerPeer } from '../../storage/replica/former-peers.ts'
-import { dataReplicas, isCurrent } from '../../storage/replica/preconditions.ts'
+import { dataReplicas } from '../../storage/replica/preconditions.ts'
 import { isDataStateKnown } from '../../storage/replica/report.ts'
-import { withQuorumTrust } from '../../storage/replica/safety-rule.ts'
+import { withUnknownWriter } from '../../storage/replica/sole-copies.ts'
+import { findReplica, withStatus } from '../../storage/replica/status.ts'
 import {
   hasUnrecordedWriter,
   withUnrecordedWriter,
 } from '../../storage/replica/unrecorded-writers.ts'
-import {
-  findReplica,
-  putVolume,
-  withoutAttachment,
-  withStatus,
-} from '../../storage/replica/volume-record.ts'
+import { putVolume, withoutAttachment } from '../../storage/replica/volume-record.ts'
 
 /**
  * Reconciles a restored volume with a node's report on its replica. Must run before the node gets
@@ -47,12 +42,10 @@ export function decideRecoverReplica(
   const stored = state.volumes.get(name)
   if (!stored) return draft.decision({ name })
 
-  // Record a changed DRBD role, and mark replicas that the node no longer replicates to.
   let volume = withReportedRole(stored, node, report)
-  volume = markBypassedReplicasOutdated(volume, node, report)
 
-  // The volume may have been written with other voters since the backup, or without quorum.
-  if (report.replication) volume = withQuorumTrust(volume, { isTrusted: false })
+  // Since the backup, any node may have been granted the sole copy.
+  if (volume.status.initialized) volume = withAllInDoubt(volume, stamp.now)
 
   // Flag the nodes that may have writes that the restored record does not know of.
   for (const writer of unrecordedWriters(stored, node, report)) {
@@ -62,7 +55,9 @@ export function decideRecoverReplica(
   // A peer that this node has dropped since the backup may have missed writes, so it is outdated.
   for (const peer of findFormerPeers(state, stored, node, report)) {
     volume = withFormerPeer(volume, node, peer, stamp.now)
-    volume = withOutdatedPeer(state, volume, peer)
+
+    // The peer has to report whether it still has the old data.
+    volume = withNewEpoch(state, volume, peer)
   }
 
   volume = detachObsoleteAttachments(draft, stored, volume, { node, report })
@@ -70,19 +65,15 @@ export function decideRecoverReplica(
   return draft.decision({ name })
 }
 
-/**
- * Marks the replica on `peer` as outdated after a cluster restore, and makes sure that the peer
- * will report whether it still has the old data.
- */
-function withOutdatedPeer(state: StateView, volume: Volume, peer: string): Volume {
-  const staysUpToDate = (replica: Replica): boolean => isCurrent(replica) && replica.node !== peer
-  const marked = withCurrent(volume, staysUpToDate)
+/** No replica or writer counts as current until DRBD has compared all replicas. */
+function withAllInDoubt(volume: Volume, now: number): Volume {
+  const writers = volume.status.writers?.map((writer) =>
+    writer.stage === 'Attached' || writer.stage === 'Detaching'
+      ? { ...writer, isUnconfirmed: true }
+      : writer,
+  )
 
-  const willReportAnyway = state.table('node').get(peer)?.awaitsReport
-  if (willReportAnyway) return marked
-
-  // Raising a replica's epoch, its change counter, makes the node report again.
-  return withNewEpoch(state, marked, (replica) => replica.node === peer)
+  return withUnknownWriter(withStatus(volume, { writers }), now)
 }
 
 /**
@@ -162,28 +153,6 @@ function withReportedRole(volume: Volume, node: string, report: ObservedReplica)
   return withStatus(volume, {
     replicas: volume.status.replicas.map((replica) => (replica === local ? reported : replica)),
   })
-}
-
-/**
- * After a cluster restore, marks a recorded replica as outdated if the UpToDate `node` no longer
- * has it as a DRBD peer. Writes since the backup may have bypassed that replica, and no report
- * would show it, because DRBD keeps no bitmap for a removed peer.
- */
-function markBypassedReplicasOutdated(
-  volume: Volume,
-  node: string,
-  { replication }: ObservedReplica,
-): Volume {
-  const hasData = dataReplicas(volume).some((replica) => replica.node === node)
-  if (!hasData || !volume.status.initialized || replication?.disk !== 'UpToDate') return volume
-
-  const configured = [node, ...replication.peers.map((peer) => peer.node)]
-  const isBypassed = (replica: Replica): boolean =>
-    isCurrent(replica) && !configured.includes(replica.node)
-  if (!dataReplicas(volume).some(isBypassed)) return volume
-
-  const staysUpToDate = (replica: Replica): boolean => isCurrent(replica) && !isBypassed(replica)
-  return withCurrent(volume, staysUpToDate)
 }
 
 /**

@@ -25,12 +25,12 @@ import type { Draft, StateView } from '../../../state/index.ts'
 import { isOnline } from '../../common/index.ts'
 import { describeReplicaLocations } from '../replica/allocation.ts'
 import { dataReplicas, isBeforeFirstSync } from '../replica/preconditions.ts'
+import { withStatus } from '../replica/status.ts'
 import {
   putVolume,
   touchNodes,
   VOLUME_OPERATION_SUBJECT,
   volumeClaim,
-  withStatus,
 } from '../replica/volume-record.ts'
 import { deletionWait, replicaWaits } from '../replica/waits.ts'
 import { isReplicated } from '../volume/attach.ts'
@@ -128,7 +128,10 @@ function waitingFor(state: StateView, volume: Volume): readonly Wait[] {
   const { node, stage, temporaryVolume } = volume.status.migration!
   const temporary = state.volumes.get(temporaryVolume)
   if (stage === 'Cleaning') {
-    return [...(temporary?.status.replicas ?? []).map(deletionWait), ...replicaWaits(state, volume)]
+    return [
+      ...(temporary?.status.replicas.map((one) => deletionWait(temporary, one)) ?? []),
+      ...replicaWaits(state, volume),
+    ]
   }
 
   const copyWait: Wait =
@@ -235,8 +238,7 @@ function attachForCopy(draft: Draft, volume: Volume, node: string): Volume {
   touchNodes(draft, volume)
   if (!isReplicated(volume) || volume.status.attachments) return volume
 
-  const fencedWriters: readonly string[] = []
-  const usable = withUsableReplica(draft, volume, { force: false, node }, fencedWriters)
+  const usable = withUsableReplica(draft.state, volume, { force: false, node })
   return withStatus(usable, { attachments: [{ node, attachedAt: draft.stamp.now }] })
 }
 

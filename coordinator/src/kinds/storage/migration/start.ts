@@ -23,13 +23,8 @@ import {
   describeReplicaPhases,
   requireInitialized,
 } from '../replica/preconditions.ts'
-import {
-  putVolume,
-  requireAvailable,
-  touchNodes,
-  volumeSubject,
-  withStatus,
-} from '../replica/volume-record.ts'
+import { withStatus } from '../replica/status.ts'
+import { putVolume, requireAvailable, touchNodes, volumeSubject } from '../replica/volume-record.ts'
 import { isReplicated } from '../volume/attach.ts'
 import { requireDisklessSupport } from '../volume/attach-checks.ts'
 import { type Copier, findCopier, requireEqualSizes, requireReachable } from './checks.ts'

@@ -9,13 +9,12 @@ import type { Draft } from '../../../state/index.ts'
 import { findPartialRestore } from '../../common/partial-restore.ts'
 import { describeReplicaLocations } from '../replica/allocation.ts'
 import { dataReplicas } from '../replica/preconditions.ts'
+import { withStatus } from '../replica/status.ts'
 import {
   putVolume,
   touchNodes,
   volumeSubject,
   withoutAttachment,
-  withReplicasDeleting,
-  withStatus,
 } from '../replica/volume-record.ts'
 import { markDeleting } from '../volume/volume.ts'
 
@@ -106,11 +105,11 @@ function keepAfterRestore(draft: Draft, volume: Volume, target: Volume): void {
 }
 
 /**
- * Removes the attachment and diskless client that an offline migration needed for its copy. After a
- * live migration they stay, because the VM uses them.
+ * Removes the attachment that an offline migration needed for its copy. After a live migration it
+ * stays, because the VM uses it.
  */
 function withoutCopyAttachment(volume: Volume): Volume {
   const { node, vm } = volume.status.migration!
   if (vm !== undefined) return volume
-  return withReplicasDeleting(withoutAttachment(volume, node), ({ role }) => role === 'Diskless')
+  return withoutAttachment(volume, node)
 }

@@ -2,15 +2,13 @@
 
 import { isCode } from '@keelson/shared/errors'
 import type { Replica, Volume, VolumeSpec } from '@keelson/shared/model'
-import { demandOfVolume, placeTiebreaker, placeVolume } from '../../../placement/index.ts'
+import { demandOfVolume, placeVolume } from '../../../placement/index.ts'
 import { dataBytesOf, type StateView, volumeSectorBytes } from '../../../state/index.ts'
 import { type CommandOf, notPlaceable } from '../../common/index.ts'
 import { refuseInvalid, refuseVolume } from '../../common/refuse.ts'
 import {
   alwaysUsesDrbd,
-  freeDrbdNodeId,
   newReplicas,
-  newTiebreaker,
   type PoolLocation,
   withNewDataReplica,
 } from '../replica/allocation.ts'
@@ -119,9 +117,8 @@ export function placeTarget(
   )
   if (places.length === 0) throw notPlaceable(report)
 
-  const noTiebreaker = ''
   let replicas: readonly Replica[] = withExpectedBytes(
-    newReplicas(state, places, noTiebreaker, replicated),
+    newReplicas(state, places, replicated),
     copyBytes,
   )
 
@@ -138,14 +135,7 @@ export function placeTarget(
     replicas = withNewDataReplica(state, replicas, place).replicas
   }
 
-  const tiebreaker = placeTiebreaker(
-    state,
-    meta,
-    demand,
-    replicas.map(({ node }) => node),
-  )
-  if (tiebreaker === noTiebreaker) return replicas
-  return [...replicas, newTiebreaker(state, tiebreaker, freeDrbdNodeId(replicas))]
+  return replicas
 }
 
 /**

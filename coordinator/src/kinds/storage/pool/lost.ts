@@ -28,7 +28,8 @@ import { refuseProtected } from '../../common/protection.ts'
 import { refuseVolumeInUse } from '../../common/refuse.ts'
 import { isImageCopy } from '../image-copy/index.ts'
 import { vmRequiringLocalReplica } from '../replica/busy.ts'
-import { putVolume, withStatus } from '../replica/volume-record.ts'
+import { withStatus } from '../replica/status.ts'
+import { putVolume } from '../replica/volume-record.ts'
 import { markDeleting } from '../volume/volume.ts'
 
 /** Replicas or snapshots removed per transaction; one volume affects up to a dozen nodes. */
@@ -208,7 +209,7 @@ function dropReplicaData(draft: Draft, before: Volume, replica: Replica): void {
     allocatedBytes: 0,
   }
 
-  const withoutReplica = withoutNode(volume, node)
+  const withoutReplica = withoutNode(draft.state, volume, node, draft.stamp.now)
   const next = withStatus(withoutReplica, {
     replicas: [...withoutReplica.status.replicas, diskless],
   })

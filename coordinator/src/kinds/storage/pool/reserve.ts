@@ -21,7 +21,7 @@ import {
 import { imageCacheVolumeIn, pendingImageWrites } from '../image-copy/index.ts'
 import { whyReserveIsUsed } from '../replica/pool-space.ts'
 import { dataReplicas } from '../replica/preconditions.ts'
-import { withStatus } from '../replica/volume-record.ts'
+import { withStatus } from '../replica/status.ts'
 import { markDeleting } from '../volume/volume.ts'
 
 /** A volume with those of its replicas whose pools still receive data from an operation. */

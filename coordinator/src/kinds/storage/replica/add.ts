@@ -5,7 +5,6 @@
 import { KeelsonError } from '@keelson/shared/errors'
 import {
   isClearingForRollback,
-  isDiskful,
   type Operation,
   type PlacementReport,
   type Replica,
@@ -35,9 +34,7 @@ import { recordPlacementWarnings } from '../../common/warn.ts'
 import { describeReplicaLocations, withNewDataReplica } from './allocation.ts'
 import { vmRequiringLocalReplica } from './busy.ts'
 import { isComplete } from './completion.ts'
-import { requireSpareVote } from './deciding-vote.ts'
 import { warnOfLostEncryption } from './encryption.ts'
-import { requireCurrentReplica } from './membership.ts'
 import { moveSnapshots } from './move-start.ts'
 import { placeAddedReplica } from './move-target.ts'
 import {
@@ -46,10 +43,11 @@ import {
   hasSynced,
   requireInitialized,
 } from './preconditions.ts'
+import { requireCurrentReplica } from './proof.ts'
 import { retireReplica, waitToRetire, whyNotRemovable } from './removal.ts'
 import { copiedPercent } from './report.ts'
 import { snapshotsOn } from './snapshot-copies.ts'
-import { reconcileTiebreaker } from './tiebreaker.ts'
+import { withStatus } from './status.ts'
 import { isUsedOn } from './unreachable-node.ts'
 import {
   putVolume,
@@ -58,7 +56,6 @@ import {
   VOLUME_OPERATION_SUBJECT,
   volumeClaim,
   volumeSubject,
-  withStatus,
 } from './volume-record.ts'
 import { replicaWaits, syncWait } from './waits.ts'
 
@@ -100,12 +97,7 @@ export function addReplica(
   const replacesMissingReplica = diskful.length < volume.spec.replicas
   if (replacesMissingReplica) labelAsReplacement(draft, operation)
 
-  const withReplica = withStatus(volume, { replicas: nextReplicas })
-
-  // An even replica count gets its tiebreaker now. A tiebreaker that becomes unnecessary stays
-  // until the new replica has synced.
-  const becomesEven = diskful.length % 2 === 1
-  const next = becomesEven ? reconcileTiebreaker(draft, withReplica) : withReplica
+  const next = withStatus(volume, { replicas: nextReplicas })
   putWithReplicaCount(draft, next, Math.max(volume.spec.replicas, diskful.length + 1))
   preemptOperations(draft, volumeSubject(volume), intent, `a new replica on ${added.node}`)
 
@@ -212,18 +204,18 @@ function failIfNotCreated(draft: Draft, volume: Volume, operation: Operation): S
  * Finishes the add once the new replica has synced and all replicas are Ready and connected.
  * Returns the volume and the success message, or undefined until then.
  */
-function finishWhenSynced(draft: Draft, volume: Volume): StepResult<Volume> {
+function finishWhenSynced(_: Draft, volume: Volume): StepResult<Volume> {
   const added = addedReplica(volume)
   if (!added || !isComplete(volume, added)) return undefined
 
   const isVolumeDeleting = false
   if (volumePhase(isVolumeDeleting, volume.status.replicas) !== 'Ready') return undefined
-  return [adjustTiebreaker(draft, volume), `added on ${describeReplicaLocations([added])}`]
+  return [volume, `added on ${describeReplicaLocations([added])}`]
 }
 
 /**
  * Cancels the add by removing the new replica, and returns the volume to store. Raises
- * FAILED_PRECONDITION if that replica is already in use, or if the volume needs its quorum vote.
+ * FAILED_PRECONDITION if that replica is already in use, or if the volume needs its data.
  */
 function cancelAdd(draft: Draft, volume: Volume, operation: Operation): StepResult<Volume> {
   const added = addedReplica(volume)
@@ -232,7 +224,6 @@ function cancelAdd(draft: Draft, volume: Volume, operation: Operation): StepResu
   if (!added) return [volume]
   if (isUsedOn(volume, added.node)) refuseVolumeInUse(volume, `is used on ${added.node} already`)
 
-  requireSpareVote(draft.state, volume, added.node)
   return [undoAdd(draft, volume, added, operation)]
 }
 
@@ -269,7 +260,7 @@ function onNodeLost(
     if (wait) return { action: 'wait', wait }
 
     // `spec.replicas` stays, so healing chooses another node.
-    const record = adjustTiebreaker(draft, retireReplica(draft, volume, added, { isNew: true }))
+    const record = retireReplica(draft, volume, added, { isNew: true })
     return {
       action: 'fail',
       record,
@@ -288,7 +279,7 @@ function onNodeLost(
   if (!isComplete(volume, added)) return { action: 'wait', wait: syncWait(volume, added) }
   return {
     action: 'succeed',
-    record: adjustTiebreaker(draft, volume),
+    record: volume,
     message: `added on ${describeReplicaLocations([added])}`,
   }
 }
@@ -298,20 +289,12 @@ function onNodeLost(
  * a missing replica did not raise that count, so it stays.
  */
 function undoAdd(draft: Draft, volume: Volume, added: Replica, { meta }: Operation): Volume {
-  const next = adjustTiebreaker(draft, retireReplica(draft, volume, added, { isNew: true }))
+  const next = retireReplica(draft, volume, added, { isNew: true })
   if (REPLACEMENT_LABEL in meta.labels) return next
   return { ...next, spec: { ...next.spec, replicas: next.spec.replicas - 1 } }
 }
 
-/** Adds or removes the tiebreaker to suit the replica count, and notifies the nodes of a change. */
-function adjustTiebreaker(draft: Draft, volume: Volume): Volume {
-  // Skip this during a move, whose source and target would be counted as two replicas.
-  const next = volume.status.move ? volume : reconcileTiebreaker(draft, volume)
-  if (next !== volume) touchNodes(draft, next)
-  return next
-}
-
-/** Removes the volume's replica or tiebreaker from a node, and lowers `spec.replicas` to match. */
+/** Removes the volume's replica from a node, and lowers `spec.replicas` to match. */
 export function decideRemoveReplica(
   state: StateView,
   { node, stamp, volume: name }: CommandOf<'RemoveReplica'>,
@@ -332,13 +315,7 @@ export function decideRemoveReplica(
 
   requireRemovalAllowed(state, volume, leaving)
 
-  const withoutReplica = retireReplica(draft, volume, leaving)
-
-  // Removing the tiebreaker means that the user wants none.
-  const next = isDiskful(leaving)
-    ? reconcileTiebreaker(draft, withoutReplica)
-    : { ...withoutReplica, spec: { ...withoutReplica.spec, tieBreakerMode: 'Never' as const } }
-
+  const next = retireReplica(draft, volume, leaving)
   putWithReplicaCount(draft, next, Math.min(volume.spec.replicas, dataReplicas(next).length))
   draft.event(
     'Normal',
@@ -355,7 +332,7 @@ export function decideRemoveReplica(
 
   // The node's snapshots leave with the replica. An empty `toNode` allows any remaining replica's
   // node as their target.
-  if (isDiskful(leaving) && isOnline(state, node) && snapshotsOn(state, volume, node).length > 0) {
+  if (isOnline(state, node) && snapshotsOn(state, volume, node).length > 0) {
     moveSnapshots(draft, draft.get('volume', name)!, { fromNode: node, toNode: '' })
   }
 
@@ -374,7 +351,6 @@ function requireRemovalAllowed(state: StateView, volume: Volume, leaving: Replic
 
   requireAvailable(state, volume, 'remove-replica', `cannot lose its replica on ${node}`)
   if (isUsedOn(volume, node)) refuseVolumeInUse(volume, `is used on ${node}`, 'detach it first')
-  if (!isDiskful(leaving)) return
 
   const vm = vmRequiringLocalReplica(state, volume, node)
   if (vm !== undefined) {

@@ -1,7 +1,7 @@
 /**
- * Recovers a volume whose data replicas are all Outdated. DRBD 9 gets there when a replaced primary
- * reaches the tiebreaker first: the replica with the newest data sees a primary that it cannot
- * reach, and outdates itself. The later resync leaves both Outdated, and DRBD promotes neither.
+ * Recovers a volume whose data replicas are all Outdated. DRBD 9 outdates a replica that sees a
+ * primary only through a third node, even if that primary is stale. The later resync leaves all of
+ * them Outdated, and DRBD promotes none.
  */
 import { isDiskful, isLinked, type Replica, type Volume } from '@keelson/shared/model'
 import { createDraft, type Draft, type StateView } from '../../../state/index.ts'

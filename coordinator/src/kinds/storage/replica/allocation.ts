@@ -51,35 +51,22 @@ export function alwaysUsesDrbd(
 }
 
 /**
- * Builds a Pending diskful replica for each pool, and a tiebreaker if `tiebreaker` names a node.
- * A single replica gets no DRBD node ID, minor or port unless `alwaysUseDrbd` is set.
+ * Builds a Pending diskful replica for each pool. A single replica gets no DRBD node ID, minor or
+ * port unless `alwaysUseDrbd` is set.
  */
 export function newReplicas(
   state: UsedDrbdNumbers,
   places: readonly PoolLocation[],
-  tiebreaker: string,
   alwaysUseDrbd: boolean,
 ): Replica[] {
   const usesDrbd = alwaysUseDrbd || places.length > 1
-  const replicas = places.map((place, id) => newReplica(state, place, usesDrbd ? id : undefined))
-  const nextDrbdNodeId = places.length
-  return tiebreaker === ''
-    ? replicas
-    : [...replicas, newTiebreaker(state, tiebreaker, nextDrbdNodeId)]
+  return places.map((place, id) => newReplica(state, place, usesDrbd ? id : undefined))
 }
 
-/** The record of a new tiebreaker on this node. */
-export function newTiebreaker(state: UsedDrbdNumbers, node: string, drbdNodeId: number): Replica {
-  return { ...newReplica(state, { node, pool: '' }, drbdNodeId), role: 'TieBreaker' }
-}
-
-/** Lists replicas for a message, such as "n1/p, n2/p, tie-breaker on n3". */
+/** Lists replicas for a message, such as "n1/p, n2/p, no data on n3". */
 export function describeReplicaLocations(replicas: readonly Replica[]): string {
   return replicas
-    .map((replica) => {
-      if (isDiskful(replica)) return `${replica.node}/${replica.pool}`
-      return `${replica.role === 'TieBreaker' ? 'tie-breaker' : 'no data'} on ${replica.node}`
-    })
+    .map(({ node, pool, role }) => (isDiskful({ role }) ? `${node}/${pool}` : `no data on ${node}`))
     .join(', ')
 }
 
@@ -109,8 +96,8 @@ export function newReplica(
 }
 
 /**
- * Appends a new diskful replica. If its node has a tiebreaker or diskless client, the new replica
- * replaces that and keeps the DRBD node ID, minor and port, which the node has already configured.
+ * Appends a new diskful replica. If its node has a diskless client, the new replica replaces that
+ * and keeps the DRBD node ID, minor and port, which the node has already configured.
  * Returns the new replica as `copy`, and the updated list.
  */
 export function withNewDataReplica(

@@ -4,12 +4,10 @@ import {
   isLinked,
   type PeerState,
   type Replica,
-  type ReplicationState,
   type Volume,
 } from '@keelson/shared/model'
 import type { StateView } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
-import { dataReplicas } from './preconditions.ts'
 
 /** Whether the replica last reported a working replication link to `node`. */
 export function isConnected({ replication }: Replica, node: string): boolean {
@@ -19,15 +17,6 @@ export function isConnected({ replication }: Replica, node: string): boolean {
 /** The bytes that the replica last reported as out of sync with its peer on `node`. */
 export function outOfSyncBytes({ replication }: Replica, node: string): number {
   return replication?.peers.find((peer) => peer.node === node)?.outOfSyncBytes ?? 0
-}
-
-/**
- * Whether the replica is Outdated and not connected to any UpToDate peer. With such a connection,
- * DRBD would resync it shortly.
- */
-export function isOutdatedAndDisconnected({ replication }: Replica): boolean {
-  if (replication?.disk !== 'Outdated') return false
-  return !replication.peers.some((peer) => isLinked(peer) && peer.disk === 'UpToDate')
 }
 
 /**
@@ -76,15 +65,6 @@ export function isQuorate(state: StateView, { node, replication }: Replica): boo
   return isOnline(state, node) && replication?.quorum === true && replication.disk === 'UpToDate'
 }
 
-/**
- * The replica's most recent meaningful DRBD state. After a boot or a disk failure, a node cannot
- * report the state of its data, so the state saved before that (`lastWords`) is used. A primary may
- * still be writing, so its latest report always counts.
- */
-export function lastKnownState({ lastWords, replication }: Replica): ReplicationState | undefined {
-  return replication?.role === 'Primary' ? replication : (lastWords?.replication ?? replication)
-}
-
 /** Whether the replica reports a peer as up to date, with no resync due in either direction. */
 export function seesUpToDate(replica: Replica, node: string): boolean {
   const peer = linkTo(replica, node)
@@ -98,35 +78,6 @@ export function seesUpToDate(replica: Replica, node: string): boolean {
 export function hasComparedWith(replica: Replica, node: string): boolean {
   const isSource = /^(SyncSource|PausedSyncS)$/.test(linkTo(replica, node)?.replication ?? '')
   return isSource || seesUpToDate(replica, node)
-}
-
-/**
- * The bytes that an UpToDate replica has marked in its DRBD bitmap as not yet sent to `node`. Zero
- * if the two are connected, or if the replica is not UpToDate.
- */
-export function unsentBytes(replica: Replica, node: string): number {
-  // `lastWords` holds the previous report while a boot or disk failure hides the data's state.
-  const lastKnown = { ...replica, ...replica.lastWords }
-  if (lastKnown.replication?.disk !== 'UpToDate' || isConnected(lastKnown, node)) return 0
-
-  return outOfSyncBytes(lastKnown, node)
-}
-
-/**
- * Whether any data replica has lost its disk, according to its own report or a peer's. Such a
- * replica still votes in DRBD's quorum, and so can give quorum to a stale peer. Tiebreakers never
- * have a disk, and are not meant here.
- */
-export function hasVoterWithoutDisk(volume: Volume): boolean {
-  const replicas = dataReplicas(volume)
-
-  return replicas.some(({ node, phase, replication }) => {
-    // A replica can be Failed for another reason, and still have an UpToDate disk.
-    const reportsOwnDiskLost = phase === 'Failed' && replication?.disk !== 'UpToDate'
-
-    // A connected peer sees a data replica that has lost its disk as Diskless.
-    return reportsOwnDiskLost || replicas.some((peer) => linkTo(peer, node)?.disk === 'Diskless')
-  })
 }
 
 /** The replica's view of its peer on `node`; undefined without a working replication link. */

@@ -11,37 +11,24 @@ export function isReporting(state: StateView, { node, phase }: Replica): boolean
   return phase !== 'Unknown' && phase !== 'Deleting' && isOnline(state, node)
 }
 
-/**
- * Whether the replica's last report echoes its latest epoch. The coordinator raises the epoch
- * whenever it needs a new report, such as after a detach, so a match proves that the report was
- * made after that change.
- */
-export function hasAcknowledged(replica: Replica): boolean {
-  return lacksEpochs(replica) || replica.reportedEpoch === (replica.epoch ?? 0)
-}
-
-/**
- * Whether the replica's last report counts as evidence in safety checks: its node is online, and
- * made the report after the coordinator last asked for one by raising the replica's epoch.
- */
+/** Whether the replica's node is online, and has reported in its latest epoch. */
 export function isFresh(state: StateView, replica: Replica): boolean {
   // After a cluster restore, the report on record is as old as the backup.
   if (state.table('node').get(replica.node)?.awaitsReport) return false
-
-  return isReporting(state, replica) && hasAcknowledged(replica)
+  return isReporting(state, replica) && replica.reportedEpoch === (replica.epoch ?? 0)
 }
 
-/**
- * Requests a new report from each selected replica, by raising its epoch. The epoch is a number
- * that the agent echoes in its reports, so all earlier reports stop counting as fresh.
- */
-export function withNewEpoch(
-  state: StateView,
-  volume: Volume,
-  isSelected: (replica: Replica) => boolean,
-): Volume {
+/** Whether a fresh report shows that the node's kernel has the configuration of this epoch. */
+export function hasApplied(state: StateView, replica: Replica): boolean {
+  // An agent of 0.5.0 reports neither field. Its writes always have a recorded sole copy.
+  const cannotTell = replica.enforcedCopies === undefined
+  return isFresh(state, replica) && (replica.isConfigured === true || cannotTell)
+}
+
+/** Begins an epoch on one node, or on all, so that their earlier reports stop counting as fresh. */
+export function withNewEpoch(state: StateView, volume: Volume, onlyNode?: string): Volume {
   const replicas = volume.status.replicas.map((replica): Replica => {
-    if (!isSelected(replica) || replica.phase === 'Deleting' || lacksEpochs(replica)) return replica
+    if (replica.phase === 'Deleting' || replica.node !== (onlyNode ?? replica.node)) return replica
 
     // Use the next generation of the node's desired state as the epoch. No old report can carry
     // that number, not even a report on an earlier replica on the same node.
@@ -50,12 +37,4 @@ export function withNewEpoch(
   })
 
   return { ...volume, status: { ...volume.status, replicas } }
-}
-
-/**
- * Whether the replica's agent reports without an epoch, the number that dates a report. Agents
- * before 0.5.0 do so, and their last report always has to count as fresh.
- */
-export function lacksEpochs({ reportedAt, reportedEpoch }: Replica): boolean {
-  return reportedAt !== undefined && reportedEpoch === undefined
 }

@@ -2,11 +2,12 @@
 
 import { isDiskful, type Replica, type ReplicaMove, type Volume } from '@keelson/shared/model'
 import { type Draft, parkedNode, type StateView } from '../../../state/index.ts'
+import { replicasWithAllWrites } from './current-replicas.ts'
 import { crowdsDomain } from './move-target.ts'
-import { mayNeedParkedSource } from './parked-source.ts'
 import { dataReplicas } from './preconditions.ts'
 import { retireReplica } from './removal.ts'
-import { findReplica, touchNodes, withStatus } from './volume-record.ts'
+import { findReplica, withStatus } from './status.ts'
+import { touchNodes } from './volume-record.ts'
 
 /** Whether the move uses DRBD, unlike an offline move or a move of snapshots only. */
 export function movesByReplication({ status: { move } }: Volume): boolean {
@@ -68,8 +69,9 @@ export function undoMove(draft: Draft, volume: Volume): Volume {
 export function withSourceOutdated(state: StateView, moving: Volume, ended: Volume): Volume {
   const discardingNode = parkedNode(state, moving)
 
-  // The source may have the only copy of a write, so DRBD has to decide the direction.
-  if (discardingNode === undefined || mayNeedParkedSource(state, moving)) return ended
+  // Without a sole copy, it has missed nothing. Without a current peer, its data may be the best.
+  if (discardingNode === undefined || !moving.status.soleCopies) return ended
+  if (replicasWithAllWrites(state, ended).every(({ node }) => node === discardingNode)) return ended
 
   // After a restore, only the source's first report shows whether it was used since the backup.
   if (state.table('node').get(discardingNode)?.awaitsReport) return ended

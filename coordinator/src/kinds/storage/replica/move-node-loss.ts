@@ -12,7 +12,6 @@ import {
   findSourceAndTarget,
   keepSourceAndTarget,
   movesByReplication,
-  retireSource,
   successMessage,
   undoMove,
   withoutMove,
@@ -21,7 +20,7 @@ import {
 import { hasSynced } from './preconditions.ts'
 import { retireReplica, waitToRetire, whyNotRemovable } from './removal.ts'
 import { areCopiesSettled } from './snapshot-copies.ts'
-import { findReplica } from './volume-record.ts'
+import { findReplica } from './status.ts'
 import { syncWait } from './waits.ts'
 
 /**
@@ -81,14 +80,13 @@ function onDeletedWhileSyncing(
  */
 function onOfflineWhileSyncing(draft: Draft, volume: Volume, loss: NodeLoss): Reaction<Volume> {
   const { message, node } = loss
-  const { toNode } = volume.status.move!
   const { source, target } = findSourceAndTarget(volume)
   const lost = findReplica(volume, node)
 
-  // An offline node that may still write can block the removal of the source. If it is no voter,
-  // such as a diskless client, the target cannot take its place, so wait until it is fenced.
-  const isVoter = lost !== undefined && lost.role !== 'Diskless' && lost.phase !== 'Deleting'
-  if (!isVoter && whyNotRemovable(draft.state, volume, source)?.offlineWriter === node) {
+  // An offline node that may still write can block the removal of the source. If it is a
+  // diskless client, the target cannot take its place, so wait until it is fenced.
+  const hasData = lost !== undefined && lost.role !== 'Diskless' && lost.phase !== 'Deleting'
+  if (!hasData && whyNotRemovable(draft.state, volume, source)?.offlineWriter === node) {
     return { action: 'wait' }
   }
 
@@ -96,30 +94,11 @@ function onOfflineWhileSyncing(draft: Draft, volume: Volume, loss: NodeLoss): Re
   const wait = lost && waitToRetire(draft.state, volume, lost, { isNew: lost === target })
   if (wait) return { action: 'wait', wait }
 
-  const isBystanderLost = lost !== undefined && lost !== target
-  if (isBystanderLost && isDiskful(target)) return replaceLostPeer(draft, volume, lost, loss)
+  if (lost && lost !== target) return replaceLostPeer(draft, volume, lost, loss)
 
-  // A move of a data replica gets here only if its target is the offline node. So an online target
-  // is a tiebreaker, which needs no data, and the move can finish if its source is removable.
-  const canFinish = isOnline(draft.state, toNode) && !whyNotRemovable(draft.state, volume, source)
-  if (canFinish) return finishTiebreakerMove(draft, volume)
-
-  // Either the target is offline, or the source is a tiebreaker that cannot be removed. The stuck
-  // move would block healing, so undo it as soon as its target can be removed.
+  // The stuck move would block healing, so undo it as soon as its target can be removed.
   if (whyNotRemovable(draft.state, volume, target, { isNew: true })) return { action: 'wait' }
   return { action: 'fail', record: undoMove(draft, volume), message }
-}
-
-/**
- * Finishes the move of a tiebreaker although another of the volume's nodes is offline. A tiebreaker
- * has no data to sync, so this waits only until the new one is Ready.
- */
-function finishTiebreakerMove(draft: Draft, volume: Volume): Reaction<Volume> {
-  const { target } = findSourceAndTarget(volume)
-  if (!isComplete(volume, target)) return { action: 'wait', wait: syncWait(volume, target) }
-
-  const record = withoutMove(draft, retireSource(draft, volume))
-  return { action: 'succeed', record, message: successMessage(volume.status.move!) }
 }
 
 /**
@@ -141,7 +120,7 @@ function replaceLostPeer(
   }
 
   const next = retireReplica(draft, volume, lost)
-  // Only a tiebreaker was lost, so the move goes on. Healing adds another one afterwards.
+  // Only a diskless client was lost, so the move goes on.
   if (!isDiskful(lost)) return { action: 'continue', record: next }
 
   // On DRBD 8.4, the source was disconnected for the move, so it must resync when it rejoins.

@@ -1,7 +1,7 @@
 /** Checks that a replica can be the source of a move. */
 
 import { KeelsonError } from '@keelson/shared/errors'
-import { isDiskful, type Replica, type Volume } from '@keelson/shared/model'
+import type { Replica, Volume } from '@keelson/shared/model'
 import { isLimitedToTwoNodes, type StateView } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
 import { refuseVolume, refuseVolumeInUse } from '../../common/refuse.ts'
@@ -9,8 +9,8 @@ import { vmRequiringLocalReplica } from './busy.ts'
 import { isInFailedPool } from './failed-pools.ts'
 import { dataReplicas, isBeforeFirstSync } from './preconditions.ts'
 import { requireRemovable } from './removal.ts'
-import { findWriter } from './safety-rule.ts'
 import { isUsedOn } from './unreachable-node.ts'
+import { findWriter } from './writers.ts'
 
 /**
  * Returns the volume's replica on `fromNode`, after checking that it can be moved. Raises NOT_FOUND
@@ -35,9 +35,6 @@ export function findMovableReplica(state: StateView, volume: Volume, fromNode: s
   if (leaving.role === 'Diskless') {
     refuseVolume(volume, `is a diskless client on ${fromNode}: there is no replica to move`)
   }
-
-  // A tiebreaker has no data, so the remaining checks do not apply to it.
-  if (!isDiskful(leaving)) return leaving
 
   if (actualSizeBytes === 0) {
     refuseVolume(volume, 'is still being created; try again when it is Ready')

@@ -20,16 +20,13 @@ import { refuseVolumeInUse } from '../../common/refuse.ts'
 import { recordPlacementWarnings } from '../../common/warn.ts'
 import {
   describeReplicaLocations,
-  freeDrbdNodeId,
   newReplica,
-  newTiebreaker,
   type PoolLocation,
   requireSnapshotCapacity,
   withNewDataReplica,
 } from './allocation.ts'
 import { describeAttachedUse } from './busy.ts'
 import { warnOfLostEncryption } from './encryption.ts'
-import { requireCurrentReplica } from './membership.ts'
 import { findMovableReplica } from './move-source.ts'
 import {
   type MoveRequest,
@@ -39,6 +36,7 @@ import {
 } from './move-target.ts'
 import { moveHeldVms, requireOfflineMove, vmNeeds } from './offline-move.ts'
 import { dataReplicas } from './preconditions.ts'
+import { requireCurrentReplica } from './proof.ts'
 import { isInFailingPool, reserveCopies, snapshotsOn } from './snapshot-copies.ts'
 import {
   planSnapshotDelivery,
@@ -46,14 +44,9 @@ import {
   type SnapshotDelivery,
   totalDataBytes,
 } from './snapshot-target.ts'
+import { withStatus } from './status.ts'
 import { snapshotsToTransfer, targetProblem, withTransfer } from './transfer.ts'
-import {
-  putVolume,
-  requireAvailable,
-  touchNodes,
-  volumeSubject,
-  withStatus,
-} from './volume-record.ts'
+import { putVolume, requireAvailable, touchNodes, volumeSubject } from './volume-record.ts'
 
 /** A move that has started. */
 export interface StartedMove {
@@ -156,9 +149,9 @@ export function hasOnlySnapshotsOn(state: StateView, volume: Volume, node: strin
 }
 
 /**
- * Chooses the target for the `leaving` replica or tiebreaker, and starts the operation that moves
- * it and the given snapshots. The caller must have checked that the replica can move. Any error is
- * raised before the draft is changed.
+ * Chooses the target for the `leaving` replica, and starts the operation that moves it and the given
+ * snapshots. The caller must have checked that the replica can move. Any error is raised before the
+ * draft is changed.
  */
 export function beginMove(
   draft: Draft,
@@ -170,34 +163,24 @@ export function beginMove(
   const { state } = draft
   const { fromNode } = request
   const subject = `volume/${volume.meta.name}`
-  const hasData = isDiskful(leaving)
 
   // A volume without DRBD moves offline: the agents copy it while it is not in use.
   const offline = leaving.drbdNodeId === undefined
-  if (!offline) requireCurrentReplica(state, volume, leaving)
+  if (!offline) requireCurrentReplica(state, volume)
 
   const needs = targetNeeds(state, volume, leaving, snapshots)
-  const volumeToPlace = hasData ? withTargetAllowed(volume, request) : volume
+  const volumeToPlace = withTargetAllowed(volume, request)
   const { place, report } = placeMovedReplica(state, volumeToPlace, leaving, { ...request, needs })
 
   // Placement has assumed a thin pool. In a thick one, each snapshot takes its full size.
-  if (hasData && snapshots.length > 0) {
+  if (snapshots.length > 0) {
     const snapshotBytes = provisionedBytes(snapshots, /* isThin */ false)
     requireSnapshotCapacity(state, place, volume.spec.sizeBytes + snapshotBytes)
   }
 
-  // Snapshots follow a data replica. A tiebreaker has no pool, so snapshots on its node go to the
-  // pool of any data replica.
-  const delivery = hasData
-    ? { snapshots, target: place }
-    : planSnapshotDelivery(state, volume, snapshots, { fromNode, toNode: '' })
-
   // Record the move, with the target appended to the replicas.
   const replicas = withTargetReplica(state, volume, leaving, place, request.leaveSnapshots)
-  const message = hasData
-    ? `moving the replica on ${describeReplicaLocations([leaving])} to ${describeReplicaLocations(replicas.slice(-1))}`
-    : `moving the tie-breaker on ${fromNode} to ${place.node}`
-
+  const message = `moving the replica on ${describeReplicaLocations([leaving])} to ${describeReplicaLocations(replicas.slice(-1))}`
   const operation = startOperation(draft, 'VolumeMove', subject, message)
 
   // If the volume is in use on the source node, the move copies now and finishes after the detach.
@@ -211,7 +194,7 @@ export function beginMove(
   }
 
   const moving = withStatus(volume, { replicas })
-  putMove(draft, moving, withDelivery(state, volume, move, delivery))
+  putMove(draft, moving, withDelivery(state, volume, move, { snapshots, target: place }))
 
   // Stopped VMs follow their unreplicated disk to its new node.
   if (offline) moveHeldVms(draft, volume, place.node)
@@ -222,7 +205,7 @@ export function beginMove(
     .map(({ node }) => node)
 
   const demand = demandOfVolume(volumeToPlace)
-  const warnings = hasData ? volumeWarnings(state, volume.meta.name, demand, nodes) : []
+  const warnings = volumeWarnings(state, volume.meta.name, demand, nodes)
   const annotatedReport = warnOfLostEncryption(draft, volume, place, report)
   return { operation, report: recordPlacementWarnings(draft, subject, annotatedReport, warnings) }
 }
@@ -269,7 +252,7 @@ export function putMove(draft: Draft, volume: Volume, move: ReplicaMove): void {
   reserveCopies(draft, moving)
 }
 
-/** The volume's replicas, followed by the new replica or tiebreaker that replaces `leaving`. */
+/** The volume's replicas, followed by the new replica that replaces `leaving`. */
 function withTargetReplica(
   state: StateView,
   { status: { replicas } }: Volume,
@@ -277,10 +260,6 @@ function withTargetReplica(
   place: PoolLocation,
   leavesSnapshots = false,
 ): readonly Replica[] {
-  if (!isDiskful(leaving)) {
-    return [...replicas, newTiebreaker(state, place.node, freeDrbdNodeId(replicas))]
-  }
-
   const isUnreplicated = leaving.drbdNodeId === undefined
   const all = isUnreplicated
     ? [...replicas, newReplica(state, place)]

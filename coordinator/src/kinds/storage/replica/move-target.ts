@@ -13,7 +13,6 @@ import {
   demandOfVolume,
   effectivePolicy,
   guaranteeRules,
-  placeTiebreaker,
   placeVolume,
   type VolumePlacement,
 } from '../../../placement/index.ts'
@@ -26,12 +25,12 @@ import {
 } from '../../../state/index.ts'
 import type { CommandOf } from '../../common/command.ts'
 import { findNode } from '../../common/lookup.ts'
-import { notPlaceable, refuseInvalid } from '../../common/refuse.ts'
+import { notPlaceable } from '../../common/refuse.ts'
 import type { PoolLocation } from './allocation.ts'
 import { isEncryptedAtRest } from './encryption.ts'
 import { dataReplicas } from './preconditions.ts'
+import { findReplica, withStatus } from './status.ts'
 import { isUnrecordedWriter } from './unrecorded-writers.ts'
-import { findReplica, withStatus } from './volume-record.ts'
 
 /** A request to move a replica. */
 export type MoveRequest = Omit<CommandOf<'MoveReplica'>, 'type'> & {
@@ -57,8 +56,8 @@ export interface ReplicaPlacement {
 }
 
 /**
- * Chooses a pool that satisfies the placement rules together with the remaining replicas, or only a
- * node for a tiebreaker. Raises RESOURCE_EXHAUSTED if there is none.
+ * Chooses a pool that satisfies the placement rules together with the remaining replicas. Raises
+ * RESOURCE_EXHAUSTED if there is none.
  */
 export function placeMovedReplica(
   state: StateView,
@@ -66,7 +65,6 @@ export function placeMovedReplica(
   leaving: Replica,
   request: MoveRequest,
 ): ReplicaPlacement {
-  if (!isDiskful(leaving)) return placeMovedTiebreaker(state, volume, request)
   return placeDataReplica(state, volume, leaving, request)
 }
 
@@ -80,49 +78,6 @@ export function placeAddedReplica(
 }
 
 const nodeOf = ({ node }: Replica): string => node
-
-/**
- * Chooses the new node for a tiebreaker, or validates `toNode` if that is not empty. Raises
- * RESOURCE_EXHAUSTED if no node is suitable.
- */
-function placeMovedTiebreaker(
-  state: StateView,
-  volume: Volume,
-  { stamp, toNode, toPool }: MoveRequest,
-): ReplicaPlacement {
-  const { name } = volume.meta
-  const { replicas } = volume.status
-  if (toPool !== '') refuseInvalid('a tie-breaker is diskless, so it cannot have a pool')
-
-  const isAnyNode = toNode === ''
-  if (!isAnyNode) findNode(state, toNode) // Raises NOT_FOUND.
-
-  const demand = demandOfVolume(volume)
-  const { excludedNodes, nodes: restrictedTo } = demand.rules
-
-  // Narrow the volume's placement rules to the nodes that can take the tiebreaker.
-  const rules = {
-    ...demand.rules,
-    nodes: isAnyNode ? restrictedTo : [toNode],
-    // Diskless nodes are already members of the volume.
-    excludedNodes: [
-      ...excludedNodes,
-      ...replicas.filter((replica) => !isDiskful(replica)).map(nodeOf),
-    ],
-  }
-
-  const dataNodes = replicas.filter(isDiskful).map(nodeOf)
-  const isTargetAllowed = isAnyNode || restrictedTo.length === 0 || restrictedTo.includes(toNode)
-  const node = isTargetAllowed ? placeTiebreaker(state, stamp, { ...demand, rules }, dataNodes) : ''
-  const isPlaced = node !== ''
-  if (!isPlaced) {
-    const refusal = isAnyNode ? 'no other node can' : `node "${toNode}" cannot`
-    throw placementError(`${refusal} hold the tie-breaker of volume "${name}"`)
-  }
-
-  const report = summaryReport(state, `volume/${name}`, `tie-breaker on ${node}`)
-  return { place: { node, pool: '' }, report }
-}
 
 /** A placement report with only a summary line, for a decision that did not rank any pools. */
 export function summaryReport(state: StateView, subject: string, summary: string): PlacementReport {
@@ -236,12 +191,9 @@ function placeByDomainRules(
   const rules = domainRules(state, volume)
   const hardRules = rules.filter(({ mode }) => mode !== 'PreferDifferent')
 
-  // The guarantees of the placement policy always apply. With two data replicas they cover the
-  // tiebreaker too, because losing it together with one replica would lose quorum.
-  const isSecondDataReplica = diskful.length === 1
-  const voters = isSecondDataReplica ? remaining : diskful
+  // The guarantees of the placement policy always apply.
   const nodesMeetingGuarantees = new Set(
-    nodesSatisfyingRules(state, voters, guaranteesOf(state, volume)),
+    nodesSatisfyingRules(state, diskful, guaranteesOf(state, volume)),
   )
 
   const eligibleNodes = (others: readonly Replica[], appliedRules: readonly ReplicaRule[]) =>
@@ -264,7 +216,7 @@ function placeByDomainRules(
     if (placement?.places[0]) return placement
   }
 
-  // If no other node is left, a tiebreaker or diskless client gets a disk.
+  // If no other node is left, a diskless client gets a disk.
   const diskless = remaining.filter((replica) => !isDiskful(replica)).map(nodeOf)
   const allowedDiskless = allowed.filter((node) => diskless.includes(node))
   const withoutDiskless = withStatus(volume, { replicas: diskful })
@@ -472,7 +424,7 @@ function guaranteesOf(state: StateView, { meta, spec }: Volume): readonly Replic
 }
 
 /**
- * Nodes that support replication and satisfy every rule, given the remaining replicas. A tiebreaker
+ * Nodes that support replication and satisfy every rule, given the remaining replicas. A client
  * among those occupies its failure domain, but need not be colocated with diskful replicas.
  */
 function nodesSatisfyingRules(

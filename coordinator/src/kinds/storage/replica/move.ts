@@ -10,7 +10,6 @@
  */
 
 import {
-  isDiskful,
   isExpendable,
   isSnapshotRepair,
   type Operation,
@@ -33,7 +32,6 @@ import { isOnline } from '../../common/lookup.ts'
 import { refusePrecondition, refuseVolumeInUse } from '../../common/refuse.ts'
 import { commandToVacate, describeAttachedUse, vmRequiringLocalReplica } from './busy.ts'
 import { isComplete } from './completion.ts'
-import { absencesCoveredBy, requireSpareVote } from './deciding-vote.ts'
 import { isInFailedPool } from './failed-pools.ts'
 import {
   findSourceAndTarget,
@@ -45,7 +43,6 @@ import {
   withoutMove,
 } from './move-ends.ts'
 import { onLossWhileCopying, onLossWhileDropping } from './move-node-loss.ts'
-import { shouldReconnectSource } from './parked-source.ts'
 import { dataReplicas } from './preconditions.ts'
 import { waitToRetire, whyNotRemovable } from './removal.ts'
 import { copiedPercent } from './report.ts'
@@ -57,15 +54,10 @@ import {
   reserveCopies,
 } from './snapshot-copies.ts'
 import { finishRepair, restoreWaits } from './snapshot-repair.ts'
+import { findReplica, withStatus } from './status.ts'
 import { isTransferred, transferFailure, transferProgress } from './transfer.ts'
 import { isLongOffline, isNodeLost, isUsedOn } from './unreachable-node.ts'
-import {
-  findReplica,
-  touchNodes,
-  VOLUME_OPERATION_SUBJECT,
-  volumeClaim,
-  withStatus,
-} from './volume-record.ts'
+import { touchNodes, VOLUME_OPERATION_SUBJECT, volumeClaim } from './volume-record.ts'
 import { deletionWait, replicaWaits } from './waits.ts'
 
 /** The state machine of a move. */
@@ -167,7 +159,7 @@ function waitingFor(state: StateView, volume: Volume): readonly Wait[] {
 
   // The data has been copied, and the source node is cleaning up.
   if (volumeMove.stageOf(volume) === 'Dropping') {
-    if (source?.phase === 'Deleting') return [deletionWait(source), ...waits]
+    if (source?.phase === 'Deleting') return [deletionWait(volume, source), ...waits]
     return [...waits, { reason: `${fromNode} to delete its snapshots`, node: fromNode }]
   }
 
@@ -292,7 +284,7 @@ function describeSourceUse(
 /** A VM that requires the source as its local replica. */
 function vmRequiringSource(state: StateView, volume: Volume): string | undefined {
   const { source } = findSourceAndTarget(volume)
-  return isDiskful(source) ? vmRequiringLocalReplica(state, volume, source.node) : undefined
+  return vmRequiringLocalReplica(state, volume, source.node)
 }
 
 /**
@@ -335,7 +327,7 @@ function failIfImpossible(draft: Draft, volume: Volume): StepResult<Volume> {
  */
 function isSourceNeeded(state: StateView, volume: Volume): boolean {
   const { source, target } = findSourceAndTarget(volume)
-  const isHealthy = isDiskful(source) && source.phase === 'Ready' && isOnline(state, source.node)
+  const isHealthy = source.phase === 'Ready' && isOnline(state, source.node)
   return (
     isHealthy && isComplete(volume, target) && dataReplicas(volume).length <= volume.spec.replicas
   )
@@ -348,13 +340,8 @@ function whyMoveMustBeUndone(state: StateView, volume: Volume): string | undefin
     return `${target.node}: ${target.message}`
   }
 
-  if (shouldReconnectSource(state, volume)) {
-    return `${source.node} may have writes that the other replicas lack, so it stays; move it again`
-  }
-
-  // The target must stay if a VM requires it, or if its vote is needed for quorum.
+  // The target must stay if a VM requires it.
   if (vmRequiringLocalReplica(state, volume, target.node) !== undefined) return undefined
-  if (absencesCoveredBy(state, volume, target.node).length > 0) return undefined
 
   return whySourceNowInUse(state, volume, source)
 }
@@ -501,7 +488,7 @@ function finishWhenDropped(draft: Draft, volume: Volume): StepResult<Volume> {
 
 /**
  * Cancels a move by removing its target replica, and returns the volume to store. Raises
- * FAILED_PRECONDITION if an attachment, a VM or the volume's quorum already depends on the target.
+ * FAILED_PRECONDITION if an attachment, a VM or the volume's data already depends on the target.
  */
 function cancelMove(draft: Draft, volume: Volume): StepResult<Volume> {
   const { toNode } = volume.status.move!
@@ -514,6 +501,5 @@ function cancelMove(draft: Draft, volume: Volume): StepResult<Volume> {
     )
   }
 
-  requireSpareVote(draft.state, volume, toNode)
   return [undoMove(draft, volume)]
 }

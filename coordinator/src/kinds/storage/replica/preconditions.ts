@@ -36,19 +36,10 @@ export function dataReplicas({ status }: Volume): readonly Replica[] {
 
 /** Whether the replica had all of the volume's data when its node last reported on it. */
 export function hasSynced(replica: Replica): boolean {
-  // `lastWords` holds the previous report while a boot or disk failure hides the data's state.
-  const { phase, replication } = { ...replica, ...replica.lastWords }
+  const { phase, replication } = replica
   if (!wasProvisioned(replica)) return false
   if (!replication) return phase === 'Ready' || phase === 'Unknown'
-  return replication.disk === 'UpToDate' || replication.disk === 'Outdated'
-}
-
-/**
- * Whether a data replica is marked as current: known to have every acknowledged write. It is not if
- * it may have missed writes (Absent), or has not received the data yet (Unsynced).
- */
-export function isCurrent({ quorumHistory }: Replica): boolean {
-  return quorumHistory !== 'Absent' && quorumHistory !== 'Unsynced'
+  return /^(UpToDate|Consistent|Outdated)$/.test(replication.disk)
 }
 
 /** Lists replica phases for a message, such as "n1 is Pending; n2 is Failed, REASON". */

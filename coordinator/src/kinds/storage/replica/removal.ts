@@ -1,7 +1,7 @@
 /**
- * The guard for removing a replica from a volume that stays. Moves, cancellations, rollbacks,
- * healing and `volume replica remove` all pass it. It keeps the last up-to-date replica, a replica
- * that may still be written, and a healthy replica while an offline one stays.
+ * Retires a replica of a volume that stays. Moves, cancellations, rollbacks, healing and `volume
+ * replica remove` all come here. The checks rest on the last reports, and only refuse what would
+ * have to be undone: the data goes when `redundancy.ts` has a fresh proof.
  */
 
 import { KeelsonError } from '@keelson/shared/errors'
@@ -16,24 +16,18 @@ import {
 } from '@keelson/shared/model'
 import { offlineWait, type Wait } from '../../../operations/index.ts'
 import type { Draft, StateView } from '../../../state/index.ts'
+import { parkedNode } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
-import { unsentBytes } from './connections.ts'
-import { findOfflineWriter, whyMembershipFrozen, whyVoteNeeded } from './membership.ts'
-import { replicasNewerThan } from './newer-data.ts'
-import { shouldReconnectSource } from './parked-source.ts'
-import { writesNeedQuorum } from './possible-writers.ts'
+import { replicasWithAllWrites } from './current-replicas.ts'
 import { dataReplicas, describeReplicaPhases, hasSynced } from './preconditions.ts'
-import { findWriter, mayStillWrite } from './safety-rule.ts'
+import { whyNotCurrent } from './proof.ts'
+import { withRetiredNode } from './retirement.ts'
+import { findSoleCopy } from './sole-copies.ts'
 import { isTransferred } from './transfer.ts'
-import { connectedPeerOf, hasVanished, isConfirmedOff, isUsedOn } from './unreachable-node.ts'
-import { wouldHoldDeletion } from './unrecorded-writers.ts'
-import { mayHaveUnreportedWrites } from './unreported-sync.ts'
-import {
-  touchNodes,
-  volumeSubject,
-  withoutAttachment,
-  withReplicasDeleting,
-} from './volume-record.ts'
+import { connectedPeerOf, isConfirmedOff, isUsedOn } from './unreachable-node.ts'
+import { whyUnreported, wouldHoldDeletion } from './unrecorded-writers.ts'
+import { touchNodes, withoutAttachment, withReplicasDeleting } from './volume-record.ts'
+import { activeWriters, mayStillWrite } from './writers.ts'
 
 /** The circumstances of a removal. */
 export interface RemovalOptions {
@@ -73,12 +67,7 @@ export function whyNotRemovable(
     return { problem: 'it is in use there', remedy: 'detach it first' }
   }
 
-  // A diskless replica has no data to lose. But removing an established tiebreaker can turn quorum
-  // off, which would let a stale replica be promoted.
-  if (!isDiskful(replica)) {
-    const isNewOrNonVoting = isNew || replica.role === 'Diskless'
-    return isNewOrNonVoting ? undefined : whyMembershipFrozen(state, volume)
-  }
+  if (!isDiskful(replica)) return undefined
 
   if (mayStillWrite(state, volume, node)) {
     return {
@@ -91,8 +80,8 @@ export function whyNotRemovable(
 }
 
 /**
- * Why the volume needs the data or the quorum vote of an unused data replica; undefined if it needs
- * neither. `isNew` means that the replica is the target of an add or move that is being undone.
+ * Why the volume needs the data of an unused data replica; undefined if it does not.
+ * `isNew` means that the replica is the target of an add or move that is being undone.
  */
 function whyDataReplicaNeeded(
   state: StateView,
@@ -110,44 +99,28 @@ function whyDataReplicaNeeded(
       : { problem: 'its transfer is incomplete' }
   }
 
-  if (isNew && !hasSynced(replica)) return whyUnsyncedReplicaNeeded(state, volume, replica)
-
-  // DRBD 8.4 connects only two nodes, so a move's target must go if its source has to reconnect.
-  if (isNew && shouldReconnectSource(state, volume)) return undefined
-
-  // Nothing is lost if the volume has no data yet, and another replica can still create it.
-  if (canStartFromSnapshot(state, volume, others)) return undefined
+  if (hasNoWritesOfItsOwn(state, volume, replica)) return undefined
 
   return (
-    whyMembershipFrozen(state, volume) ??
+    whyUnreported(state, volume) ??
     whyPrimaryWouldHang(state, volume, replica) ??
     whyLastCurrent(state, volume, replica, others) ??
-    whyNeededForRedundancy(state, volume, replica, others) ??
-    whyVoteNeeded(state, volume)
+    (isNew ? undefined : whyNeededForRedundancy(state, volume, replica, others))
   )
 }
 
-/**
- * Why a new replica that has not reported its sync must stay: its quorum vote is needed, or it may
- * have synced since and hold the only copy of some writes. Undefined if neither applies.
- */
-function whyUnsyncedReplicaNeeded(
-  state: StateView,
-  volume: Volume,
-  added: Replica,
-): RemovalObstacle | undefined {
-  const voteObstacle = whyVoteNeeded(state, volume)
+/** Whether the record alone shows that the replica can be deleted without being retired first. */
+function hasNoWritesOfItsOwn(state: StateView, volume: Volume, replica: Replica): boolean {
+  const { move, soleCopies } = volume.status
+  if (replica.drbdNodeId === undefined) return true
 
-  // Without a vote obstacle or unreported writes, this returns undefined.
-  if (voteObstacle || !mayHaveUnreportedWrites(state, volume, added)) return voteObstacle
+  // The volume has no data yet, and another replica can still create it.
+  const others = dataReplicas(volume).filter(({ node }) => node !== replica.node)
+  if (canStartFromSnapshot(state, volume, others)) return true
 
-  const { node } = added
-  return {
-    problem: 'it may have synced and received writes that no other replica has',
-    remedy: isOnline(state, node)
-      ? 'restore the replication links, or let the sync finish'
-      : `bring ${node} back, or if it is gone for good: keelson node delete ${node} --lost`,
-  }
+  // Each writer beside a parked source is listed, so nothing was written since this move began.
+  const isTargetOfPair = parkedNode(state, volume) !== undefined && move?.toNode === replica.node
+  return isTargetOfPair && !soleCopies && activeWriters(volume).length === 0
 }
 
 /** Raises FAILED_PRECONDITION with the reason `breaks-redundancy` unless the replica can go. */
@@ -169,8 +142,8 @@ export function requireRemovable(
 }
 
 /**
- * The volume with the replica marked for deletion, which an offline node carries out when it
- * returns. Raises FAILED_PRECONDITION if the removal is unsafe.
+ * The volume with the replica retired. Its node deletes it once the others are proven current.
+ * Raises FAILED_PRECONDITION if they cannot be.
  */
 export function retireReplica(
   draft: Draft,
@@ -178,28 +151,27 @@ export function retireReplica(
   replica: Replica,
   options?: RemovalOptions,
 ): Volume {
-  requireRemovable(draft.state, volume, replica, options)
-  warnOfDiscardedWrites(draft, volume, replica)
+  const { state } = draft
+  requireRemovable(state, volume, replica, options)
   touchNodes(draft, volume)
-  return withoutAttachment(
-    withReplicasDeleting(volume, ({ node }) => node === replica.node),
-    replica.node,
-  )
+
+  const needsProof =
+    isDiskful(replica) &&
+    !isClearingForRollback(volume) &&
+    !hasNoWritesOfItsOwn(state, volume, replica)
+
+  return needsProof ? asRetired(volume, replica) : asDeleting(volume, replica)
 }
 
-/**
- * Warns if the replica is that of a fenced node whose writes needed no quorum. It may have written
- * alone after its last report. Fencing has accepted that loss, and the removal makes it final.
- */
-function warnOfDiscardedWrites(draft: Draft, volume: Volume, replica: Replica): void {
-  const { state } = draft
-  const { node } = replica
-  const writer = findWriter(volume, node)
-  if (!writer || !isDiskful(replica) || !isConfirmedOff(state, volume, node)) return
-  if (writesNeedQuorum(state, volume, writer)) return
+function asRetired(volume: Volume, replica: Replica): Volume {
+  return withRetiredNode(asDeleting(volume, replica), replica.node)
+}
 
-  const message = `${node} is confirmed off, so its replica is removed with any writes that only it has`
-  draft.event('Warning', 'WritesDiscarded', volumeSubject(volume), message)
+function asDeleting(volume: Volume, { node }: Replica): Volume {
+  return withoutAttachment(
+    withReplicasDeleting(volume, (replica) => replica.node === node),
+    node,
+  )
 }
 
 /**
@@ -311,63 +283,33 @@ function isHealthy(state: StateView, { status }: Volume, { node, phase }: Replic
   return phase === 'Ready' && isOnline(state, node) && node !== status.discardingNode
 }
 
-/**
- * Why deleting `leaving` could lose writes; undefined if a healthy replica among the `others` has
- * them all, or if an administrator has chosen to discard them.
- */
+/** Why none of the `others` could be proven current once `leaving` is retired, if that is so. */
 function whyLastCurrent(
   state: StateView,
   volume: Volume,
   leaving: Replica,
   others: readonly Replica[],
 ): RemovalObstacle | undefined {
-  const { node } = leaving
-  const healthy = others.filter((replica) => isHealthy(state, volume, replica))
-  if (!healthy[0]) return { problem: `no other is healthy: ${describeReplicaPhases(others)}` }
-
-  // A node that has just died still looks healthy, although its peers have already lost it.
-  if (healthy.every((replica) => hasVanished(state, volume, replica))) {
-    return { problem: `${healthy[0].node} may have just failed`, remedy: 'try again shortly' }
+  const soleCopy = findSoleCopy(volume, leaving.node)
+  if (soleCopy && !soleCopy.remote) {
+    return { problem: 'it is the sole copy', remedy: 'wait until another replica is in sync' }
   }
 
-  // Its changes are being discarded, so no other replica needs to have them.
-  if (volume.status.discardingNode === node) return undefined
+  const [healthy] = others.filter((replica) => isHealthy(state, volume, replica))
+  if (!healthy) return { problem: `no other is healthy: ${describeReplicaPhases(others)}` }
 
-  const problem = `${node} has changes that ${healthy[0].node} lacks`
-  const mayLackWritesOfLeaving = (replica: Replica): boolean =>
-    replicasNewerThan(state, volume, replica).some((newer) => newer.node === node)
-  if (healthy.every(mayLackWritesOfLeaving)) {
-    return whyOfflineWriterBlocks(state, volume, leaving) ?? { problem }
+  // Before the first sync, there is no write to lose.
+  const retired = asRetired(volume, leaving)
+  if (!volume.status.initialized || replicasWithAllWrites(state, retired).length > 0) {
+    return undefined
   }
 
-  // Even if no peer is behind, the DRBD bitmap of `leaving` may show blocks that no peer received.
-  // By the rules of quorum, those writes were never acknowledged. But a deletion is final, so while
-  // the node is alive, require it to reconnect and let DRBD compare the data.
-  const hasUnsentBlocks =
-    isHealthy(state, volume, leaving) &&
-    healthy.every((replica) => unsentBytes(leaving, replica.node) > 0)
-  if (hasUnsentBlocks) {
-    return { problem, remedy: `restore the replication link of ${node}, or power the node off` }
+  const offlineWriter = activeWriters(volume).find(({ node }) => !isOnline(state, node))?.node
+  const problem = `${healthy.node} is not known to have every write`
+  return {
+    ...(whyNotCurrent(state, retired, healthy) ?? { problem }),
+    ...(offlineWriter && { offlineWriter }),
   }
-
-  return undefined
-}
-
-/**
- * Explains why `leaving` cannot be removed, if the cause is an offline node that may still write.
- * Until that node returns or is fenced, no peer can be proven to have every write. Undefined if
- * there is no such node, or if the node of `leaving` is offline itself.
- */
-function whyOfflineWriterBlocks(
-  state: StateView,
-  volume: Volume,
-  leaving: Replica,
-): RemovalObstacle | undefined {
-  const obstacle = findOfflineWriter(state, volume, volume.status.writers)
-  if (!obstacle || !isOnline(state, leaving.node)) return undefined
-
-  const problem = `no other replica is known to be up to date while ${obstacle.offlineWriter} may still write`
-  return { ...obstacle, problem }
 }
 
 /**

@@ -13,27 +13,21 @@ import {
   wasProvisioned,
 } from '@keelson/shared/model'
 import { type Draft, firstReplica } from '../../../state/index.ts'
-import { touchNodes, withStatus } from './volume-record.ts'
+import { withStatus } from './status.ts'
+import { touchNodes } from './volume-record.ts'
 
 /** Updates a replica's record from its node's report. */
 export function replicaWithReport(replica: Replica, report: ObservedReplica, now: number): Replica {
   // Drop the optional fields of the previous report, so that none survives if this one omits it.
-  const { lastWords: _, replication: __, reportedEpoch: ___, ...unchanged } = replica
+  const { enforcedCopies, isConfigured, replication, reportedEpoch, ...unchanged } = replica
 
-  // After a boot or disk failure, the report says nothing about the data. Keep the last report that
-  // did in `lastWords`, for the safety checks.
-  const lastWords = isDataStateKnown(report) ? undefined : lastKnownDataState(replica)
   const reported = {
     ...phaseOf(replica, report),
     reportedAt: now,
     ...(report.epoch !== undefined && { reportedEpoch: report.epoch }),
+    ...(report.configured && { isConfigured: true }),
+    ...(report.copies !== undefined && { enforcedCopies: report.copies }),
     ...(report.replication && { replication: report.replication }),
-    ...(lastWords && { lastWords }),
-  }
-
-  // A tiebreaker has a usable device only while the volume is attached there.
-  if (replica.role === 'TieBreaker' && report.replication?.role !== 'Primary') {
-    return { ...unchanged, ...reported, devicePath: '', kernelDevice: '' }
   }
 
   const devices = {
@@ -58,15 +52,6 @@ export function isDataStateKnown({ replication }: Pick<Replica, 'replication'>):
 }
 
 /**
- * The replica's most recent report that showed the state of its data: the latest report if that
- * did, or else the one saved earlier in `lastWords`.
- */
-function lastKnownDataState(replica: Replica): Replica['lastWords'] {
-  const { lastWords, replication, reportedAt = 0 } = replica
-  return replication && isDataStateKnown(replica) ? { replication, reportedAt } : lastWords
-}
-
-/**
  * Derives a replica's phase and message from its node's report. A DRBD device that the agent
  * reports as Ready counts as Ready only once its data is up to date or, if it is diskless, once it
  * is connected to a peer.
@@ -76,7 +61,7 @@ function phaseOf(replica: Replica, report: ObservedReplica): Pick<Replica, 'phas
   const phase = replicaPhase(report.phase)
   if (!replication) return { phase, message }
 
-  // A tiebreaker that is becoming diskful may report once more before it receives that change.
+  // A client that is becoming diskful may report once more before it receives that change.
   const awaitsDisk =
     isDiskful(replica) && !wasProvisioned(replica) && replication.disk === 'Diskless'
   if (awaitsDisk && phase !== 'Failed') {

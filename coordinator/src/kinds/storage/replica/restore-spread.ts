@@ -5,7 +5,8 @@ import type { Draft } from '../../../state/index.ts'
 import { moveReplica } from './move-start.ts'
 import { crowdsDomain, placeMovedReplica } from './move-target.ts'
 import { dataReplicas } from './preconditions.ts'
-import { findReplica, putVolume, withStatus } from './volume-record.ts'
+import { findReplica, withStatus } from './status.ts'
+import { putVolume } from './volume-record.ts'
 
 /**
  * Separates two replicas that an interrupted move has left in one failure domain

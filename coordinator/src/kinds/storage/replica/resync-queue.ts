@@ -10,7 +10,8 @@ import { findVolume, refuseStillDeleting } from '../../common/lookup.ts'
 import { refuseVolume } from '../../common/refuse.ts'
 import { replicationSettings } from '../replication/settings.ts'
 import { dataReplicas } from './preconditions.ts'
-import { putVolume, touchNodes, withStatus } from './volume-record.ts'
+import { withStatus } from './status.ts'
+import { putVolume, touchNodes } from './volume-record.ts'
 
 /** A resync in the queue, without its speed. */
 export interface QueuedResync extends Omit<Resync, 'expectedAt' | 'rateBytes'> {

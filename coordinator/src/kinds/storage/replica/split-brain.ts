@@ -3,6 +3,7 @@
  * apart until an administrator chooses whose changes to discard. The SplitBrain condition describes
  * each side.
  */
+
 import {
   formatSize,
   isDiskful,
@@ -18,14 +19,10 @@ import { refuseVolume, refuseVolumeInUse } from '../../common/refuse.ts'
 import { isConnected, isQuorate, outOfSyncBytes } from './connections.ts'
 import { isFormerPeer } from './former-peers.ts'
 import { dataReplicas } from './preconditions.ts'
+import { acceptAsCurrent, findSoleCopy } from './sole-copies.ts'
+import { withStatus } from './status.ts'
 import { isUsedOn } from './unreachable-node.ts'
-import {
-  putVolume,
-  requireAvailable,
-  touchNodes,
-  volumeSubject,
-  withStatus,
-} from './volume-record.ts'
+import { putVolume, requireAvailable, touchNodes, volumeSubject } from './volume-record.ts'
 
 const CONDITION = 'SplitBrain'
 
@@ -62,7 +59,12 @@ export function decideResolveSplitBrain(
 
   const message = `${discardNode} discards its changes; ${describeSides([victim, ...survivors])}`
   const resolving = withSplitBrainCondition(volume, 'ChangesGivenUp', message, stamp.now)
-  putVolume(draft, withStatus(resolving, { discardingNode: discardNode }))
+
+  // The victim's writes are given up, so the other side is the valid copy.
+  const winner = findWinner(volume, survivors)
+  const stage = findSoleCopy(volume, winner.node)?.stage ?? 'Guarded'
+  const resolved = acceptAsCurrent(resolving, winner, stage, stamp.now)
+  putVolume(draft, withStatus(resolved, { discardingNode: discardNode }))
   touchNodes(draft, volume)
 
   preemptOperations(
@@ -74,6 +76,12 @@ export function decideResolveSplitBrain(
   draft.event('Warning', 'SplitBrainResolved', `volume/${name}`, message)
 
   return draft.decision({ name })
+}
+
+/** The survivor that is in use, or else a complete one. */
+function findWinner(volume: Volume, survivors: readonly Replica[]): Replica {
+  const ready = survivors.filter(({ phase }) => phase === 'Ready')
+  return ready.find(({ node }) => isUsedOn(volume, node)) ?? ready[0]!
 }
 
 /** Whether `replica` is on the other side of a split brain from `victim`. */

@@ -21,7 +21,7 @@ import { findNode, isOnline } from '../../common/lookup.ts'
 import { refuseVolume } from '../../common/refuse.ts'
 import type { PoolLocation } from './allocation.ts'
 import { copyOn, isLastCopy, offlineMs, snapshotsOn } from './snapshot-copies.ts'
-import { withStatus } from './volume-record.ts'
+import { withStatus } from './status.ts'
 
 /** Why a node cannot take part in a transfer; undefined if it can. */
 export function transferProblem(state: StateView, node: string): string | undefined {

@@ -4,16 +4,12 @@ import type { StateView } from '../../../state/index.ts'
 import { currentOffConfirmation, isOnline } from '../../common/lookup.ts'
 import { replicationSettings } from '../replication/settings.ts'
 import { isConnected } from './connections.ts'
-import { isReporting } from './epochs.ts'
 
 /** Whether the node may write to the volume: it is attached, or has not finished detaching. */
 export function isUsedOn({ status }: Volume, node: string): boolean {
   const localReplica = status.replicas.find((replica) => replica.node === node)
   const isAttached = status.attachments?.some((attachment) => attachment.node === node) ?? false
-  const isDetaching = status.writers?.some(
-    (writer) => writer.node === node && writer.stage === 'Detaching',
-  )
-
+  const isDetaching = status.writers?.some((writer) => writer.node === node) ?? false
   return isAttached || isDetaching || localReplica?.replication?.role === 'Primary'
 }
 
@@ -39,28 +35,6 @@ export function connectedPeerOf(
     isConnected(other, node)
 
   return status.replicas.find(isConnectedPeer)?.node
-}
-
-/**
- * Whether the replica's node may have just died: its last report still shows a connection, but its
- * peers have lost it since. A dead node counts as online until its heartbeat is overdue.
- */
-export function hasVanished(state: StateView, volume: Volume, replica: Replica): boolean {
-  return (
-    connectedPeerOf(state, volume, replica.node) === undefined &&
-    volume.status.replicas.some((peer) => isLostBy(state, replica, peer))
-  )
-}
-
-/**
- * Whether `replica` last reported a connection to `peer`, but a later report from `peer` shows the
- * two as disconnected.
- */
-export function isLostBy(state: StateView, replica: Replica, peer: Replica): boolean {
-  const isLater = isReporting(state, peer) && (peer.reportedAt ?? 0) > (replica.reportedAt ?? 0)
-  if (!isLater || !peer.replication) return false
-
-  return isConnected(replica, peer.node) && !isConnected(peer, replica.node)
 }
 
 /** Whether the node has been offline for the healing delay, and is not in maintenance. */

@@ -64,12 +64,9 @@ export function requireKnownWriters(state: StateView, volume: Volume, node: stri
   }
 }
 
-/**
- * Whether the replica may hold data after a cluster restore. A recorded tiebreaker counts, because
- * it may have become a data replica since the backup.
- */
-export function mayHaveDisk({ phase, role }: Replica): boolean {
-  return role !== 'Diskless' && phase !== 'Deleting'
+/** Whether the replica may hold data after a cluster restore. A client may have gained a disk. */
+function mayHaveDisk({ phase }: Replica): boolean {
+  return phase !== 'Deleting'
 }
 
 /**
@@ -79,4 +76,24 @@ export function mayHaveDisk({ phase, role }: Replica): boolean {
 export function wouldHoldDeletion(state: StateView, volume: Volume, node: string): boolean {
   const { awaitsReport, protectedData = [] } = state.table('node').get(node) ?? {}
   return awaitsReport === true || protectedData.includes(contentUidOf(volume))
+}
+
+/**
+ * Why the replicas cannot change after a cluster restore: one of them has neither reported since
+ * then nor been fenced, and may have writes that are newer than the backup.
+ */
+export function whyUnreported(
+  state: StateView,
+  volume: Volume,
+): { readonly problem: string; readonly remedy: string } | undefined {
+  const isAwaited = ({ node }: Replica): boolean =>
+    state.table('node').get(node)?.awaitsReport === true && !isConfirmedOff(state, volume, node)
+
+  const node = volume.status.replicas.filter(mayHaveDisk).find(isAwaited)?.node
+  if (node === undefined) return undefined
+
+  return {
+    problem: `${node} has not reported since the restore`,
+    remedy: `bring ${node} back or, if it is powered off: keelson node confirm-off ${node}`,
+  }
 }

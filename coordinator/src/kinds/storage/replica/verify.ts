@@ -17,6 +17,7 @@ import { refuseVolume } from '../../common/refuse.ts'
 import { disconnectedReplicaPair } from './connections.ts'
 import { refuseWhileOutOfSync } from './out-of-sync.ts'
 import { dataReplicas, requireInitialized } from './preconditions.ts'
+import { withStatus } from './status.ts'
 import {
   putVolume,
   requireAvailable,
@@ -24,7 +25,6 @@ import {
   VOLUME_OPERATION_SUBJECT,
   volumeClaim,
   volumeSubject,
-  withStatus,
 } from './volume-record.ts'
 
 /** Starts an online verify, or returns the operation of the verify that is already running. */

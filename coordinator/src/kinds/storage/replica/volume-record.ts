@@ -1,4 +1,5 @@
 /** Helpers that complete a volume's spec, derive its status and store its record. */
+
 import { KeelsonError } from '@keelson/shared/errors'
 import {
   checkNewVolumeName,
@@ -11,7 +12,6 @@ import {
   subjectName,
   type Volume,
   type VolumeSpec,
-  type VolumeStatus,
 } from '@keelson/shared/model'
 import {
   type Activity,
@@ -25,11 +25,12 @@ import {
 import type { Draft, StateView } from '../../../state/index.ts'
 import { refuseStillDeleting, requireFound } from '../../common/lookup.ts'
 import { updateRecoveryOrder } from './all-outdated.ts'
-import { afterReboot } from './diskless-writers.ts'
+import { announceSafetyChanges } from './announce.ts'
 import { pruneFormerPeers } from './former-peers.ts'
-import { afterTargetReboot, settleHandover } from './handover.ts'
 import { applySafetyRule } from './safety-rule.ts'
+import { findReplica, withStatus } from './status.ts'
 import { wouldHoldDeletion } from './unrecorded-writers.ts'
+import { afterReboot } from './writer-stages.ts'
 
 /** Record access for operations on volumes. None advances on a volume that is being deleted. */
 export const VOLUME_OPERATION_SUBJECT: Pick<OperationType<Volume>, 'find' | 'put'> = {
@@ -76,11 +77,6 @@ export function requireAvailable(
   requireNoConflict(state, volumeSubject(volume), intent, problem)
 }
 
-/** The volume's replica, tiebreaker or client on a node. */
-export function findReplica({ status }: Volume, node: string): Replica | undefined {
-  return status.replicas.find((replica) => replica.node === node)
-}
-
 /**
  * Lets the volume's running operation of this type take its next step, and returns the updated
  * volume. The volume is unchanged if there is no such operation, or no step is due.
@@ -97,20 +93,6 @@ export function advanceVolumeOperation(
   // may be newer.
   const stored = type.find(draft, operation)
   return stored ? takeStep(draft, type, operation, volume) : volume
-}
-
-/** Merges changes into the volume's status. A field that is set to undefined is removed. */
-export function withStatus(
-  volume: Volume,
-  changes: { readonly [K in keyof VolumeStatus]?: VolumeStatus[K] | undefined },
-): Volume {
-  const merged: Record<string, unknown> = { ...volume.status, ...changes }
-  const status: Record<string, unknown> = {}
-  for (const field in merged) {
-    if (merged[field] !== undefined) status[field] = merged[field]
-  }
-
-  return { ...volume, status: status as unknown as VolumeStatus }
 }
 
 /** The volume without its attachment on that node. */
@@ -160,13 +142,11 @@ export function touchNodes(draft: Draft, { status }: Volume): void {
 export const HEALED = 'Healed'
 
 /**
- * Stores a volume after updating everything that is derived from its record: the attachment that
- * remains after a live migration, the safety records (which nodes may write, and which replicas
- * have every write), its phase, and which conditions still apply.
+ * Stores a volume after updating everything that is derived from its record: its writers, sole
+ * copies and retired replicas, its phase, and which conditions still apply.
  */
 export function putVolume(draft: Draft, updated: Volume): void {
-  const afterLiveMigration = settleHandover(draft, updated)
-  const settled = pruneFormerPeers(afterLiveMigration)
+  const settled = pruneFormerPeers(withLastAttachmentKept(updated))
   const { name } = settled.meta
   if (!draft.state.volumes.has(name)) checkNewVolumeName(name)
 
@@ -180,10 +160,10 @@ export function putVolume(draft: Draft, updated: Volume): void {
   const volume = applySafetyRule(
     draft.state,
     withStatus(settled, { discardingNode: discardingReplica?.node }),
+    draft.stamp.now,
   )
 
-  // Notify the nodes from which the safety records now need a new report.
-  announceEpochs(draft, volume)
+  announceSafetyChanges(draft, volume)
 
   const phase = phaseOfVolume(volume)
 
@@ -202,12 +182,21 @@ export function putVolume(draft: Draft, updated: Volume): void {
   draft.put('volume', name, withStatus(volume, { phase, conditions: relevantConditions }))
 }
 
+/** The attachment that outlasts dual-primary mode no longer expires. */
+function withLastAttachmentKept(volume: Volume): Volume {
+  const [remaining, second] = volume.status.attachments ?? []
+  if (remaining?.expiresAt === undefined || second) return volume
+
+  const { attachedAt, node } = remaining
+  return withStatus(volume, { attachments: [{ node, attachedAt }] })
+}
+
 /** Updates the volumes of a node that has rebooted, before it is sent its desired state. */
 export function recordReboot(draft: Draft, node: string): void {
   for (const name of draft.state.nodeIndex.volumesOn(node)) {
     const volume = draft.get('volume', name)!
     let next = afterReboot(draft.state, volume, node)
-    next = afterTargetReboot(draft.state, next, node)
+
     next = forgetRemovedPrimary(draft.state, next, node)
 
     if (next !== volume) putVolume(draft, next)
@@ -230,19 +219,6 @@ function forgetRemovedPrimary(state: StateView, volume: Volume, node: string): V
   const { replication: _, ...rebooted } = removed
   const replicas = volume.status.replicas.map((other) => (other === removed ? rebooted : other))
   return withStatus(volume, { replicas })
-}
-
-/**
- * Sends a new desired state to each node whose replica has a new epoch, which asks the node for a
- * new report. New replicas and changed roles are skipped, because those nodes are notified anyway.
- */
-function announceEpochs(draft: Draft, volume: Volume): void {
-  const stored = draft.state.volumes.get(volume.meta.name)
-
-  for (const { epoch, node, role } of volume.status.replicas) {
-    const before = stored && findReplica(stored, node)
-    if (before?.role === role && before.epoch !== epoch) draft.touchNode(node)
-  }
 }
 
 /** Fills in the storage class's replica count and pool. Raises NOT_FOUND for an unknown class. */

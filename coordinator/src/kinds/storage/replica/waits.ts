@@ -3,7 +3,7 @@
  * unfinished resync.
  */
 
-import { isDiskful, type Replica, type Volume } from '@keelson/shared/model'
+import { isDiskful, isRetired, type Replica, type Volume } from '@keelson/shared/model'
 import { copyTimeMs, type Wait } from '../../../operations/index.ts'
 import { parkedNode, type StateView } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
@@ -11,8 +11,8 @@ import { findUnconfirmingSource } from './completion.ts'
 import { disconnectedReplicaPair } from './connections.ts'
 
 /**
- * Lists the reasons why an operation has to wait for the volume's replicas: one for each replica or
- * tiebreaker that is offline, not Ready, unconfirmed, too small or disconnected.
+ * Lists the reasons why an operation has to wait for the volume's replicas: one for each replica that
+ * is offline, not Ready, unconfirmed, too small or disconnected.
  */
 export function replicaWaits(state: StateView, volume: Volume): readonly Wait[] {
   const members = volume.status.replicas.filter(
@@ -53,7 +53,6 @@ export function replicaWaits(state: StateView, volume: Volume): readonly Wait[] 
 export function syncWait({ meta, spec, status }: Volume, replica: Replica): Wait {
   const { message, node, phase } = replica
   if (phase === 'Failed') return { reason: `the failed replica on ${node}: ${message}`, node }
-  if (!isDiskful(replica)) return { reason: `the tie-breaker on ${node} to connect`, node }
 
   if (status.resyncPaused) {
     return {
@@ -79,6 +78,14 @@ export function syncWait({ meta, spec, status }: Volume, replica: Replica): Wait
 }
 
 /** The wait for a node to delete its replica. */
-export function deletionWait({ message, node }: Replica): Wait {
+export function deletionWait(volume: Volume, replica: Replica): Wait {
+  const { message, node } = replica
+  if (isRetired(volume, replica)) {
+    return {
+      reason: `the other replicas to be proven current before ${node} deletes its data`,
+      node,
+    }
+  }
+
   return { reason: `${node} to delete its replica${message && `: ${message}`}`, node }
 }

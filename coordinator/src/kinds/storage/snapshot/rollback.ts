@@ -47,8 +47,8 @@ import {
   waitToRetire,
   whyNotRemovable,
 } from '../replica/removal.ts'
+import { findReplica, withStatus } from '../replica/status.ts'
 import {
-  findReplica,
   putVolume,
   requireAvailable,
   sourceSnapshotClaim,
@@ -58,7 +58,6 @@ import {
   volumeSubject,
   withActualSize,
   withReplicasDeleting,
-  withStatus,
 } from '../replica/volume-record.ts'
 import { deletionWait, replicaWaits } from '../replica/waits.ts'
 
@@ -123,7 +122,7 @@ export const volumeRollback: OperationType<Volume, 'Emptying' | 'Making'> = {
   },
   waitingFor: (state, volume) =>
     isClearingForRollback(volume)
-      ? volume.status.replicas.filter(isEmptying).map(deletionWait)
+      ? volume.status.replicas.filter(isEmptying).map((one) => deletionWait(volume, one))
       : replicaWaits(state, volume),
   onNodeLost: { Emptying: onLossWhileEmptying, Making: onLossWhileRecreating },
   nodeTimeoutMs: (volume, node) =>

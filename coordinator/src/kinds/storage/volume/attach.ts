@@ -3,34 +3,25 @@
  * the previous one reports that it is no longer primary. A time-limited second attachment allows
  * live migration. Unreplicated volumes are used on their own node and have no attachments.
  */
-import { type Attachment, DETACHING_FROM, type Replica, type Volume } from '@keelson/shared/model'
+
+import { type Attachment, DETACHING_FROM, type Volume } from '@keelson/shared/model'
 import { findConflict, requireNoConflict } from '../../../operations/index.ts'
 import { createDraft, type Draft, type StateView } from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
 import { findNode, findVolume, isOnline, refuseStillDeleting } from '../../common/lookup.ts'
 import { refuseVolume, refuseVolumeInUse } from '../../common/refuse.ts'
-import { confirmAllReplicas } from '../replica/all-outdated.ts'
-import { awaitsCurrentReplica } from '../replica/diskless-writers.ts'
-import { isCurrent } from '../replica/preconditions.ts'
-import { requireKnownWriters, withoutUnrecordedWriter } from '../replica/unrecorded-writers.ts'
-import {
-  putVolume,
-  requireAvailable,
-  volumeSubject,
-  withReplicasDeleting,
-  withStatus,
-} from '../replica/volume-record.ts'
-import {
-  refuseStaleDataSource,
-  requireDualPrimarySafe,
-  withUsableReplica,
-} from './attach-checks.ts'
-import { lacksQuorumOn, requireQuorumOverride } from './attach-quorum.ts'
+import { showsAllWrites } from '../replica/current-replicas.ts'
+import { findReplica, withStatus } from '../replica/status.ts'
+import { requireKnownWriters } from '../replica/unrecorded-writers.ts'
+import { putVolume, requireAvailable, volumeSubject } from '../replica/volume-record.ts'
+import { findWriter } from '../replica/writers.ts'
+import { awaitsCurrentReplica, requireDualPrimarySafe, withUsableReplica } from './attach-checks.ts'
 import {
   isWriterFencedOrOutvoted,
   refuseUnreachableWriter,
   requireUnused,
 } from './exclusive-access.ts'
+import { withForcedWriter, withoutRestoreDoubts } from './forced-attach.ts'
 import { writerElsewhere } from './writers.ts'
 
 /**
@@ -55,12 +46,9 @@ export function decideAttachVolume(state: StateView, command: CommandOf<'AttachV
     return draft.decision({ name })
   }
 
-  // A request for a node without quorum is never a mere repetition: `grantAttachment` must decide
-  // whether fencing or `force` allows a promotion without quorum.
-  const lacksQuorum = lacksQuorumOn(state, volume, node)
-  if (!lacksQuorum && isRepeatedAttach(volume, command)) {
-    // If a diskless node is still waiting for up-to-date data, report that instead of success.
-    if (awaitsCurrentReplica(state, volume, node)) refuseStaleDataSource(state, volume, node)
+  if (isRepeatedAttach(state, volume, command)) {
+    // If the node is still waiting for current data, report that instead of success.
+    if (awaitsCurrentReplica(state, volume, node)) withUsableReplica(state, volume, command)
 
     cancelDetach(draft, name, node)
     return draft.decision({ name })
@@ -84,90 +72,81 @@ export function decideAttachVolume(state: StateView, command: CommandOf<'AttachV
     )
   }
 
-  grantAttachment(draft, volume, command, lacksQuorum)
+  grantAttachment(draft, volume, command)
   return draft.decision({ name })
 }
 
 /** Whether the node already has an attachment, and the request asks for nothing beyond it. */
 function isRepeatedAttach(
-  { status }: Volume,
+  state: StateView,
+  volume: Volume,
   { force, node, sharedMs }: CommandOf<'AttachVolume'>,
 ): boolean {
-  const existing = status.attachments?.find((attachment) => attachment.node === node)
+  const existing = volume.status.attachments?.find((attachment) => attachment.node === node)
   if (!existing) return false
 
-  // A request can ask for more in two ways: for more time as a second primary (`sharedMs`), or to
-  // force the use of a replica that is not known to have every write.
   const extendsDualPrimary = existing.expiresAt !== undefined && sharedMs !== 0
-  const forcesStaleReplica =
-    force && status.replicas.some((replica) => replica.node === node && !isCurrent(replica))
-
-  return !extendsDualPrimary && !forcesStaleReplica
+  return !extendsDualPrimary && !(force && needsForce(state, volume, node))
 }
 
-/**
- * Checks that the node can safely become DRBD primary, and stores its attachment. `sharedMs` is how
- * long it may be a second primary. `overridesQuorum` means that it has to promote without quorum.
- */
-function grantAttachment(
-  draft: Draft,
-  volume: Volume,
-  command: CommandOf<'AttachVolume'>,
-  overridesQuorum: boolean,
-): void {
+/** Whether `force` changes anything: the node's data is unproven, or another may write. */
+function needsForce(state: StateView, volume: Volume, node: string): boolean {
+  const replica = findReplica(volume, node)
+  if (!replica || !showsAllWrites(state, volume, replica)) return true
+
+  const { isUnconfirmed, stage } = findWriter(volume, node) ?? {}
+  const hasOtherWriter = volume.status.writers?.some(
+    (writer) => writer.node !== node && writer.stage !== 'CutOff',
+  )
+
+  return Boolean(hasOtherWriter || isUnconfirmed || stage === 'Waiting')
+}
+
+/** Checks that the node can become DRBD primary, and stores its attachment. */
+function grantAttachment(draft: Draft, volume: Volume, command: CommandOf<'AttachVolume'>): void {
   const { state } = draft
-  const { node, sharedMs, stamp } = command
-  const { name } = volume.meta
+  const { force, node, sharedMs, stamp } = command
   const { attachments = [] } = volume.status
   const existing = attachments.find((attachment) => attachment.node === node)
 
   // No other node may be writing, except for the source of a live migration.
   const others = attachments.filter((attachment) => attachment.node !== node)
-  const isDualPrimary = sharedMs > 0 && others.length > 0 && !overridesQuorum
+  const isDualPrimary = sharedMs > 0 && others.length > 0
   if (isDualPrimary) requireDualPrimarySafe(state, volume, others, node)
-  if (!isDualPrimary && !command.force) requireKnownWriters(state, volume, node)
+  if (!isDualPrimary && !force) requireKnownWriters(state, volume, node)
+  if (!isDualPrimary) requireUnused(state, volume, command)
 
-  // `requireUnused` returns the offline nodes whose unreplicated writes this attach gives up.
-  const fencedWriters = isDualPrimary ? [] : requireUnused(state, volume, command)
-  if (overridesQuorum) requireQuorumOverride(state, volume, node, command.force)
+  const accepted = force ? withoutRestoreDoubts(volume) : volume
+  const usable = withUsableReplica(state, accepted, { force: force && !isDualPrimary, node })
+  const isForced = force && !isDualPrimary && needsForce(state, usable, node)
+  const next = isForced ? withForcedWriter(state, usable, node, stamp.now) : usable
 
-  // `force` also dismisses the doubts that a cluster restore has raised about writers and replicas.
-  const accepted = command.force ? confirmAllReplicas(withoutUnrecordedWriter(volume)) : volume
-  const usable = withUsableReplica(draft, accepted, command, fencedWriters)
-
+  // The agent recognizes a forced promotion by its `attachedAt`, so each one gets a new time.
   const expiresAt = isDualPrimary ? { expiresAt: stamp.now + sharedMs } : {}
+  const granted: Attachment =
+    next === usable
+      ? { node, attachedAt: existing?.attachedAt ?? stamp.now, ...expiresAt }
+      : { node, attachedAt: stamp.now, overridesQuorum: true }
 
-  // The agent recognizes a quorum override by its `attachedAt`, so each override gets a new time.
-  const granted: Attachment = overridesQuorum
-    ? { node, attachedAt: stamp.now, overridesQuorum }
-    : { node, attachedAt: existing?.attachedAt ?? stamp.now, ...expiresAt }
-
-  putAttachments(draft, usable, isDualPrimary ? [...others, granted] : [granted])
-  cancelDetach(draft, name, node)
-
-  recordAttachEvent(draft, volume, usable, { force: command.force, node, overridesQuorum })
+  putAttachments(draft, next, isDualPrimary ? [...others, granted] : [granted])
+  cancelDetach(draft, volume.meta.name, node)
+  recordAttachEvent(draft, volume, next, granted)
 }
 
-/** Records the event for an attach. It is a warning if quorum is overridden or writes are lost. */
+/** Records the event for an attach. It is a warning if the attach is forced. */
 function recordAttachEvent(
   draft: Draft,
   before: Volume,
   after: Volume,
-  { force, node, overridesQuorum }: { force: boolean; node: string; overridesQuorum: boolean },
+  { node, overridesQuorum: isForced }: Attachment,
 ): void {
-  const { name } = before.meta
+  const subject = volumeSubject(before)
+  if (!isForced) return draft.event('Normal', 'VolumeAttached', subject, `on ${node}`)
+
   const { discardingNode } = after.status
-  const discardsWrites =
-    discardingNode !== undefined && discardingNode !== before.status.discardingNode
-
+  const discardsWrites = discardingNode && discardingNode !== before.status.discardingNode
   const discardNote = discardsWrites ? `; newer writes on ${discardingNode} are discarded` : ''
-  const overrideReason = force
-    ? ', forced without quorum'
-    : ', without quorum: the missing replicas are fenced'
-
-  const quorumNote = overridesQuorum ? overrideReason : ''
-  const type = discardsWrites || overridesQuorum ? 'Warning' : 'Normal'
-  draft.event(type, 'VolumeAttached', `volume/${name}`, `on ${node}${quorumNote}${discardNote}`)
+  draft.event('Warning', 'VolumeAttached', subject, `on ${node}, forced${discardNote}`)
 }
 
 /** Whether the volume uses DRBD, which is possible even with a single replica. */
@@ -224,11 +203,7 @@ export function decideDetachVolume(
 
   const draft = createDraft(state, stamp)
   const isSelected = (entry: { readonly node: string }) => node === '' || entry.node === node
-  const isAttached = volume.status.attachments?.some(isSelected) ?? false
-  const hasClient = volume.status.replicas.some(
-    (replica) => isDisklessClient(replica) && isSelected(replica),
-  )
-  if (!isAttached && !hasClient) return draft.decision({ name })
+  if (!volume.status.attachments?.some(isSelected)) return draft.decision({ name })
 
   requireNoConflict(state, volumeSubject(volume), 'detach', 'cannot be detached')
 
@@ -263,11 +238,7 @@ export function cancelDetach(draft: Draft, name: string, node: string): void {
   }
 }
 
-function isDisklessClient({ phase, role }: Replica): boolean {
-  return role === 'Diskless' && phase !== 'Deleting'
-}
-
-/** Removes the attachments and diskless clients of the selected nodes. */
+/** Removes the attachments of the selected nodes. A client goes once it has stepped down. */
 function detach(
   draft: Draft,
   volume: Volume,
@@ -277,9 +248,7 @@ function detach(
   const ended = attachments.filter(isSelected)
   const remaining = attachments.filter((attachment) => !isSelected(attachment))
 
-  const isClient = (replica: Replica) => isDisklessClient(replica) && isSelected(replica)
-  const hasClient = volume.status.replicas.some(isClient)
-  putAttachments(draft, hasClient ? withReplicasDeleting(volume, isClient) : volume, remaining)
+  putAttachments(draft, volume, remaining)
 
   const detachedNodes = ended.map(({ node }) => node)
   draft.event(

@@ -26,7 +26,6 @@ import {
   startOperation,
   waitsOfChild,
 } from '../../../operations/index.ts'
-import { demandOfVolume, placeTiebreaker } from '../../../placement/index.ts'
 import {
   createDraft,
   type Draft,
@@ -48,9 +47,7 @@ import { refusePrecondition } from '../../common/refuse.ts'
 import { requiresEncryption } from '../../copies/index.ts'
 import {
   alwaysUsesDrbd,
-  freeDrbdNodeId,
   newReplicas,
-  newTiebreaker,
   type PoolLocation,
   requirePoolCapacity,
   requireSnapshotCapacity,
@@ -61,8 +58,8 @@ import { refuseAttached, refuseInUse } from '../replica/busy.ts'
 import { placeAddedReplica, whyReplicationIncompatible } from '../replica/move-target.ts'
 import { dataReplicas, hasSynced } from '../replica/preconditions.ts'
 import { retireReplica, waitToRetire } from '../replica/removal.ts'
+import { findReplica } from '../replica/status.ts'
 import {
-  findReplica,
   putVolume,
   sourceSnapshotClaim,
   VOLUME_OPERATION_SUBJECT,
@@ -470,8 +467,8 @@ function createInSourcePools(
 
   // Build a replica in each source pool, then place the remaining replicas one by one.
   const status = { phase: 'Pending' as const, conditions: [], actualSizeBytes: 0 }
-  const noTiebreaker = ''
-  let replicas: readonly Replica[] = newReplicas(state, sourcePools, noTiebreaker, isReplicated)
+
+  let replicas: readonly Replica[] = newReplicas(state, sourcePools, isReplicated)
   while (replicas.length < spec.replicas) {
     const volume = { meta, spec, status: { ...status, replicas } }
     const place = placeFurtherReplica(draft, volume, {
@@ -487,12 +484,6 @@ function createInSourcePools(
 
   // The initial sync must start from a replica whose pool has the snapshot.
   replicas = withSnapshotHoldersFirst(replicas, state.snapshots.get(spec.sourceSnapshot))
-
-  const nodes = replicas.map(({ node }) => node)
-  const tiebreaker = placeTiebreaker(state, meta, demandOfVolume({ meta, spec }), nodes)
-  if (tiebreaker !== noTiebreaker) {
-    replicas = [...replicas, newTiebreaker(state, tiebreaker, freeDrbdNodeId(replicas))]
-  }
 
   putVolume(draft, { meta, spec, ...choice, status: { ...status, replicas } })
   for (const { node } of replicas) draft.touchNode(node)

@@ -8,7 +8,8 @@ import { createDraft, type Draft, type StateView } from '../../../state/index.ts
 import { assignmentRecordId } from '../../common/assignment.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
 import { isOnline } from '../../common/lookup.ts'
-import { putVolume, withStatus } from '../replica/volume-record.ts'
+import { withStatus } from '../replica/status.ts'
+import { putVolume } from '../replica/volume-record.ts'
 import { cancelDetach, detachFrom } from './attach.ts'
 
 /** After `VmLeft` the node has closed the volume. After `DiskRemoved` a guest may still have it. */

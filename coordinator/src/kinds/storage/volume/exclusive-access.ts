@@ -2,66 +2,42 @@
  * Ensures that a volume is attached elsewhere only after every possible writer has detached or is
  * fenced.
  */
-import type { Replica, Volume } from '@keelson/shared/model'
-import { membershipOf, type StateView } from '../../../state/index.ts'
+
+import type { Volume } from '@keelson/shared/model'
+import type { StateView } from '../../../state/index.ts'
 import type { CommandOf } from '../../common/command.ts'
 import { isOnline } from '../../common/lookup.ts'
 import { refuseVolumeInUse } from '../../common/refuse.ts'
-import { isOutvoted } from '../replica/possible-writers.ts'
-import { applySafetyRule, findWriter } from '../replica/safety-rule.ts'
-import { connectedPeerOf, isConfirmedOff, isUsedOn } from '../replica/unreachable-node.ts'
+import { replicasWithAllWrites } from '../replica/current-replicas.ts'
+import { findReplica } from '../replica/status.ts'
+import { connectedPeerOf, isConfirmedOff } from '../replica/unreachable-node.ts'
 import { wouldHoldDeletion } from '../replica/unrecorded-writers.ts'
-import { findReplica } from '../replica/volume-record.ts'
+import { findWriter, isOutvoted, isReplaced } from '../replica/writers.ts'
 
 /**
- * Raises FAILED_PRECONDITION if another node uses or might use the volume. Returns the offline
- * writers that may have unreplicated writes, but are confirmed off or overridden with `force`.
+ * Raises FAILED_PRECONDITION if another node uses or might use the volume. An offline one must be
+ * fenced or outvoted, unless `force` overrides it.
  */
 export function requireUnused(
   state: StateView,
   volume: Volume,
   { force, node }: Pick<CommandOf<'AttachVolume'>, 'force' | 'node'>,
-): readonly string[] {
-  const { attachments = [], discardingNode: splitBrainVictim } = volume.status
-  const attachedNodes = attachments.map((attachment) => attachment.node)
-  const writers = new Set([...attachedNodes, ...nodesUsingReplicas(state, volume)])
-  writers.delete(node)
+): void {
+  const { attachments = [], discardingNode, writers = [] } = volume.status
 
-  const fencedWriters: string[] = []
-  for (const writer of writers) {
-    if (state.nodes.get(writer)?.status.phase === 'Online') {
-      refuseUsed(state, volume, writer, attachedNodes.includes(writer))
-    }
+  // The peers refuse a replaced writer, and the new one is not promoted before they do.
+  for (const { node: writer } of writers) {
+    if (writer === node || isReplaced(volume, writer)) continue
 
-    // An offline writer needs no fencing if its changes are already being discarded.
-    if (writer === splitBrainVictim) continue
+    const isAttached = attachments.some((attachment) => attachment.node === writer)
+    if (isOnline(state, writer)) refuseUsed(state, volume, writer, isAttached)
 
-    // Nor does it if it has lost quorum and a peer has all of its writes. A forced attach may use a
-    // replica that lacks those writes, so it lists the writer regardless.
-    if (!force && areWritesReplicated(state, volume, writer)) continue
+    if (force || writer === discardingNode) continue
 
-    if (!force && !isConfirmedOff(state, volume, writer)) {
+    if (!isWriterFencedOrOutvoted(state, volume, writer)) {
       refuseUnreachableWriter(state, volume, writer, 'was last used')
     }
-
-    fencedWriters.push(writer)
   }
-
-  return fencedWriters
-}
-
-/** The nodes that use their replica of the volume, or may still use it. */
-function nodesUsingReplicas(state: StateView, volume: Volume): readonly string[] {
-  // A replica that was removed while its node was offline can still show the role Primary from its
-  // last report. Ignore that, unless the node is still listed as a writer.
-  const isRetired = (replica: Replica): boolean =>
-    replica.phase === 'Deleting' &&
-    !isOnline(state, replica.node) &&
-    !findWriter(volume, replica.node)
-
-  return volume.status.replicas
-    .filter((replica) => isUsedOn(volume, replica.node) && !isRetired(replica))
-    .map((replica) => replica.node)
 }
 
 /** Raises FAILED_PRECONDITION because the node `writer` is attached, or is still detaching. */
@@ -92,25 +68,20 @@ function refuseUsed(state: StateView, volume: Volume, writer: string, isAttached
 }
 
 /**
- * Whether an unreachable node has certainly stopped writing: it is confirmed to be powered off, or
- * its peers hold quorum without it.
+ * Whether an unreachable node has stopped writing: it was never promoted, is confirmed to be
+ * powered off, or has lost quorum.
  */
 export function isWriterFencedOrOutvoted(state: StateView, volume: Volume, node: string): boolean {
-  return isConfirmedOff(state, volume, node) || areWritesReplicated(state, volume, node)
+  if (findWriter(volume, node)?.stage === 'Waiting' || isReplaced(volume, node)) return true
+  return isConfirmedOff(state, volume, node) || isOutvoted(state, volume, node)
 }
 
 /**
- * Whether an unreachable node can be replaced without fencing. Its peers must hold quorum without
- * it, so that it cannot write, and one of them must have all of its acknowledged writes.
+ * Whether an unreachable node can be replaced without fencing: it has lost quorum, and another
+ * replica has all of its acknowledged writes.
  */
-export function areWritesReplicated(state: StateView, original: Volume, node: string): boolean {
-  const volume = applySafetyRule(state, original)
-
-  // A VM can be assigned to a node before its volumes are attached there. Such a node is not listed
-  // as a writer, so check a stand-in entry with the present set of voters.
-  const memberships = [membershipOf(state, volume)]
-  const writer = findWriter(volume, node) ?? { node, stage: 'Released', memberships }
-  return isOutvoted(state, volume, writer)
+export function areWritesReplicated(state: StateView, volume: Volume, node: string): boolean {
+  return isOutvoted(state, volume, node) && replicasWithAllWrites(state, volume).length > 0
 }
 
 /**

@@ -17,27 +17,16 @@ import { currentOffConfirmation, isOnline, isShutDown, requireFound } from '../.
 import { refuseVolume } from '../../common/refuse.ts'
 import { isImageCopy } from '../image-copy/index.ts'
 import { addReplica } from '../replica/add.ts'
-import { describeReplicaLocations } from '../replica/allocation.ts'
 import { longFailedPools } from '../replica/failed-pools.ts'
 import { findMovableReplica } from '../replica/move-source.ts'
 import { beginMove } from '../replica/move-start.ts'
-import { writesNeedQuorum } from '../replica/possible-writers.ts'
 import { dataReplicas } from '../replica/preconditions.ts'
 import { requireRemovable } from '../replica/removal.ts'
 import { restoreSpread } from '../replica/restore-spread.ts'
-import { findWriter } from '../replica/safety-rule.ts'
 import { repairSnapshots, volumesLackingSnapshots } from '../replica/snapshot-repair.ts'
-import { reconcileTiebreaker } from '../replica/tiebreaker.ts'
+import { findReplica, withStatus } from '../replica/status.ts'
 import { isConfirmedOff, isLongOffline, isNodeLost, isUsedOn } from '../replica/unreachable-node.ts'
-import {
-  findReplica,
-  HEALED,
-  putVolume,
-  touchNodes,
-  volumeSubject,
-  withoutAttachment,
-  withStatus,
-} from '../replica/volume-record.ts'
+import { HEALED, putVolume, volumeSubject, withoutAttachment } from '../replica/volume-record.ts'
 import { replicationSettings } from '../replication/settings.ts'
 
 /** The nodes that have been offline long enough for their replicas to be rebuilt elsewhere. */
@@ -169,7 +158,7 @@ function canHeal(state: StateView, name: string): boolean {
   return !findConflict(state, `volume/${name}`, 'heal')
 }
 
-/** The volumes that have a replica or tiebreaker on the node, and data on another. */
+/** The volumes that have a replica on the node, and data on another. */
 function replaceableVolumes(state: StateView, node: string): readonly string[] {
   return [...state.nodeIndex.volumesOn(node)].sort().filter((name) => {
     const volume = state.volumes.get(name)!
@@ -181,8 +170,7 @@ function replaceableVolumes(state: StateView, node: string): readonly string[] {
 
 /**
  * The volumes that need healing regardless of node state: they lack a replica, as after a node's
- * deletion, lack a tiebreaker or have a needless one, have two replicas in one failure domain, or
- * have a replica without their snapshots.
+ * deletion, have two replicas in one failure domain, or have a replica without their snapshots.
  */
 export function underReplicatedVolumes(state: StateView): readonly string[] {
   const names = volumesNeedingRepair(state.volumes).map(({ meta }) => meta.name)
@@ -199,14 +187,10 @@ const volumesNeedingRepair = createSelection(needsRepair)
 const offlineNodes = createSelection(({ status }: Node) => status.phase === 'Offline')
 
 /**
- * Whether the volume has too few replicas, a missing or needless tiebreaker, or two replicas that a
- * move has left in one failure domain.
+ * Whether the volume has too few replicas, or two that a move has left in one failure domain.
  */
 function needsRepair(volume: Volume): boolean {
-  return (
-    volume.status.phase !== 'Deleting' &&
-    (lacksReplica(volume) || hasWrongParity(volume) || isCrowded(volume))
-  )
+  return volume.status.phase !== 'Deleting' && (lacksReplica(volume) || isCrowded(volume))
 }
 
 /** Whether a Ready volume has two replicas that an interrupted move left in one failure domain. */
@@ -220,22 +204,9 @@ function lacksReplica(volume: Volume): boolean {
   return diskful.length < volume.spec.replicas && diskful[0]?.drbdNodeId !== undefined
 }
 
-/** Whether an even number of Ready replicas has no tiebreaker, or an odd number has one. */
-function hasWrongParity(volume: Volume): boolean {
-  const { replicas } = volume.status
-  const hasTiebreaker = replicas.some(
-    ({ phase, role }) => role === 'TieBreaker' && phase !== 'Deleting',
-  )
-
-  const diskful = dataReplicas(volume)
-  const needsTiebreaker = diskful.length % 2 === 0
-  const areAllReady = diskful.length > 0 && diskful.every(({ phase }) => phase === 'Ready')
-  return areAllReady && hasTiebreaker !== needsTiebreaker
-}
-
 /**
  * Starts to rebuild the volume's replica on the lost `node` elsewhere. If `node` is empty, adds a
- * missing replica instead, or else corrects the tiebreaker, the spread or the snapshots. If a
+ * missing replica instead, or else corrects the spread or the snapshots. If a
  * rebuild is refused, records the reason in the volume's Healed condition.
  */
 export function decideHealVolume(
@@ -248,10 +219,8 @@ export function decideHealVolume(
 
   const replacesLostReplica = node !== ''
   if (!replacesLostReplica && !lacksReplica(volume)) {
-    // Make one repair at a time: first the tiebreaker, then replicas that share a failure domain,
-    // and last the snapshots.
-    const hasChanged = hasWrongParity(volume) && restoreParity(draft, volume)
-    if (!hasChanged && isCrowded(volume)) restoreSpread(draft, volume)
+    // Make one repair at a time: first replicas that share a failure domain, then the snapshots.
+    if (isCrowded(volume)) restoreSpread(draft, volume)
 
     const isUnchanged = draft.get('volume', name) === volume
     if (isUnchanged && volumesToCopySnapshotsFor(state).includes(name)) {
@@ -276,29 +245,6 @@ export function decideHealVolume(
     if (!(error instanceof KeelsonError)) throw error
     return recordHealingBlocked(state, stamp, volume, error.message)
   }
-}
-
-/**
- * Adds or removes the tiebreaker so that the number of voters is odd. Returns false if that is not
- * possible now.
- */
-function restoreParity(draft: Draft, volume: Volume): boolean {
-  const { name } = volume.meta
-  if (findConflict(draft.state, volumeSubject(volume), 'add-tiebreaker')) return false
-
-  const next = reconcileTiebreaker(draft, volume)
-  if (next === volume) return false
-
-  putVolume(draft, next)
-  touchNodes(draft, next)
-  draft.event(
-    'Normal',
-    dataReplicas(next).length % 2 === 0 ? 'TieBreakerAdded' : 'TieBreakerRemoved',
-    `volume/${name}`,
-    describeReplicaLocations(next.status.replicas),
-  )
-
-  return true
 }
 
 /**
@@ -342,9 +288,7 @@ function findReplaceable(state: StateView, volume: Volume, node: string): Replic
     requireLost(state, volume, node)
   } else if (isUsedOn(volume, node)) {
     // The pool has failed, but the node still uses the volume. Its agent does not reconfigure DRBD
-    // without the pool, so it would not connect to a new replica. That replica's vote would also
-    // raise the majority, and a replica that is cut off from the writer stays current only while it
-    // holds a majority, which blocks the writer.
+    // without the pool, so it would not connect to a new replica.
     const release =
       state.nodeIndex.vmsOf(volume.meta.name).size > 0
         ? 'stop and start its VM'
@@ -371,9 +315,7 @@ function replaceReplica(draft: Draft, volume: Volume, node: string): string {
 
   // A fenced node no longer needs its attachment. On DRBD 8.4 it could not keep it anyway, because
   // its replica is disconnected during the move.
-  const detached = isConfirmedOff(state, volume, node)
-    ? withoutFencedWriter(state, volume, node)
-    : volume
+  const detached = isConfirmedOff(state, volume, node) ? withoutAttachment(volume, node) : volume
 
   const { operation } = beginMove(draft, detached, replica, request)
   preemptOperations(
@@ -384,16 +326,6 @@ function replaceReplica(draft: Draft, volume: Volume, node: string): string {
   )
 
   return operation
-}
-
-/** Detaches a fenced node. If it could write without quorum, its writes are marked for discard. */
-function withoutFencedWriter(state: StateView, volume: Volume, node: string): Volume {
-  const detached = withoutAttachment(volume, node)
-  const writer = findWriter(volume, node)
-  if (!writer || writesNeedQuorum(state, volume, writer)) return detached
-
-  // Only one node can be marked, and an earlier mark stays.
-  return withStatus(detached, { discardingNode: volume.status.discardingNode ?? node })
 }
 
 /** Records why a volume cannot be healed, with a warning event whenever the reason changes. */

@@ -6,7 +6,8 @@ import { newMeta } from '../../common/lookup.ts'
 import { imageCacheVolumeIn } from '../image-copy/index.ts'
 import { newReplicas, type PoolLocation, requirePoolCapacity } from '../replica/allocation.ts'
 import { whyReserveIsUsed } from '../replica/pool-space.ts'
-import { putVolume, withStatus } from '../replica/volume-record.ts'
+import { withStatus } from '../replica/status.ts'
+import { putVolume } from '../replica/volume-record.ts'
 import { snapshotSourceReplicas, takeSnapshots } from '../snapshot/snapshot.ts'
 
 /**
@@ -59,7 +60,7 @@ function createCacheVolume(draft: Draft, image: Image, name: string, place: Pool
   requirePoolCapacity(state, place, sizeBytes)
 
   const labels = {}
-  const noTiebreaker = ''
+
   const alwaysUseDrbd = false
   putVolume(draft, {
     meta: newMeta(name, labels, draft.stamp),
@@ -75,7 +76,7 @@ function createCacheVolume(draft: Draft, image: Image, name: string, place: Pool
       phase: 'Pending',
       conditions: [],
       actualSizeBytes: 0,
-      replicas: newReplicas(state, [place], noTiebreaker, alwaysUseDrbd),
+      replicas: newReplicas(state, [place], alwaysUseDrbd),
     },
   })
 

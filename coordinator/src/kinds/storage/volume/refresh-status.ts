@@ -12,7 +12,8 @@ import type { CommandOf, Decision } from '../../common/command.ts'
 import { isOnline } from '../../common/lookup.ts'
 import { isEvictableImageCache } from '../image-copy/index.ts'
 import { applySafetyRule } from '../replica/safety-rule.ts'
-import { putVolume, withStatus } from '../replica/volume-record.ts'
+import { withStatus } from '../replica/status.ts'
+import { putVolume } from '../replica/volume-record.ts'
 import { markDeleting } from './volume.ts'
 
 /**
@@ -35,8 +36,7 @@ export function decideRefreshVolumes(
 
     const withPhases = withOfflineReplicasUnknown(state, volume)
 
-    // Reassess which nodes may be writing, and which replicas have every write.
-    const reassessed = applySafetyRule(state, withPhases)
+    const reassessed = applySafetyRule(state, withPhases, draft.stamp.now)
     const next = withComplianceCondition(draft, reassessed)
     if (next !== volume) putVolume(draft, next)
   }

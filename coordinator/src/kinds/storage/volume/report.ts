@@ -21,6 +21,7 @@ import { updateOutOfSyncCondition } from '../replica/out-of-sync.ts'
 import { applyReportToVolume, replicaWithReport } from '../replica/report.ts'
 import { applySafetyRule } from '../replica/safety-rule.ts'
 import { updateSplitBrainCondition } from '../replica/split-brain.ts'
+import { withStatus } from '../replica/status.ts'
 import { withTransferReport } from '../replica/transfer.ts'
 import { volumeVerify, withVerifyResult } from '../replica/verify.ts'
 import {
@@ -28,19 +29,13 @@ import {
   putVolume,
   touchNodes,
   withActualSize,
-  withStatus,
 } from '../replica/volume-record.ts'
 import { recordReplicaCleared } from '../snapshot/rollback.ts'
 import { snapshotRestore } from './clone.ts'
 import { volumeResize } from './resize.ts'
 
-/** Records a node's report on a replica. `isFirst` marks the first report of an agent session. */
-export function recordReplica(
-  draft: Draft,
-  node: string,
-  report: ObservedReplica,
-  isFirst = false,
-): void {
+/** Records a node's report on a replica. */
+export function recordReplica(draft: Draft, node: string, report: ObservedReplica): void {
   const name = draft.state.nodeIndex.volumeByUid(report.volumeUid)
   const volume = name === undefined ? undefined : draft.get('volume', name)
   const replica = volume?.status.replicas.find((candidate) => candidate.node === node)
@@ -72,10 +67,7 @@ export function recordReplica(
   const replicas = volume.status.replicas.map((other) => (other === replica ? nextReplica : other))
   const reported = isUnchanged ? volume : withStatus(updated, { replicas })
 
-  // Reassess which replicas have every write, even if the report is unchanged: the first report of
-  // a session shows that earlier ones may be missing.
-  const reconnectedNode = isFirst ? node : undefined
-  const reassessed = applySafetyRule(draft.state, reported, reconnectedNode)
+  const reassessed = applySafetyRule(draft.state, reported, draft.stamp.now)
   if (reassessed === volume) return
 
   putReportedVolume(draft, reassessed, reassessed.status.replicas)
@@ -166,8 +158,8 @@ function recordDeletionDelay(
 }
 
 function describeReadyReplica(replica: Replica): string {
-  const { devicePath, node, role } = replica
-  if (role === 'TieBreaker') return `tie-breaker on ${node}`
+  const { devicePath, node } = replica
+
   return `on ${node}${devicePath === '' ? '' : ` at ${devicePath}`}`
 }
 
@@ -207,16 +199,7 @@ export function putReportedVolume(
 function dropReplica(draft: Draft, volume: Volume, node: string): void {
   const { name } = volume.meta
   const replicas = volume.status.replicas.filter((replica) => replica.node !== node)
-  const isClient = volume.status.replicas.some(
-    (replica) => replica.node === node && replica.role === 'Diskless',
-  )
-
   draft.touchNode(node)
-
-  // The peers keep their connections to a diskless client until it is gone, so notify them now.
-  if (isClient) {
-    for (const other of replicas) draft.touchNode(other.node)
-  }
 
   if (replicas.length > 0) {
     // A running replica move may have been waiting for this deletion.

@@ -16,8 +16,8 @@ import { requireCapacityToGrow } from '../replica/allocation.ts'
 import { refuseWhileOutOfSync } from '../replica/out-of-sync.ts'
 import { dataReplicas } from '../replica/preconditions.ts'
 import { waitToRetire } from '../replica/removal.ts'
+import { findReplica } from '../replica/status.ts'
 import {
-  findReplica,
   putVolume,
   requireAvailable,
   touchNodes,

@@ -12,13 +12,13 @@ import { recordPlacementWarnings } from '../../common/warn.ts'
 import { prepareVolumeFromImage, refuseReplacedImage, requireImage } from '../image-copy/index.ts'
 import { alwaysUsesDrbd, describeReplicaLocations, newReplicas } from '../replica/allocation.ts'
 import { refuseAttached, refuseInUse, refuseWithSnapshots } from '../replica/busy.ts'
+import { withStatus } from '../replica/status.ts'
 import {
   checkVolumeNames,
   completeVolumeSpec,
   putVolume,
   touchNodes,
   withReplicasDeleting,
-  withStatus,
 } from '../replica/volume-record.ts'
 import { abortSnapshot } from '../snapshot/consistency-group.ts'
 import { withDefaultStorage } from './default-storage.ts'
@@ -43,7 +43,7 @@ export function decideCreateVolume(state: StateView, command: CommandOf<'CreateV
   // Choose a node and pool for each replica.
   const demand = demandOfVolume({ meta, spec })
   const explain = command.dryRun === true
-  const { places, buildReport, tieBreaker } = findVolumePlaces(state, meta, demand, { explain })
+  const { places, buildReport } = findVolumePlaces(state, meta, demand, { explain })
   if (places.length === 0) throw notPlaceable(buildReport())
 
   const draft = createDraft(state, stamp)
@@ -54,7 +54,7 @@ export function decideCreateVolume(state: StateView, command: CommandOf<'CreateV
     status: {
       phase: 'Pending',
       conditions: [],
-      replicas: newReplicas(state, places, tieBreaker, alwaysUsesDrbd(state, spec)),
+      replicas: newReplicas(state, places, alwaysUsesDrbd(state, spec)),
       actualSizeBytes: 0,
     },
   }

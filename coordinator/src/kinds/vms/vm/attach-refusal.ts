@@ -2,10 +2,9 @@
 import { KeelsonError } from '@keelson/shared/errors'
 import type { Condition, VirtualMachine } from '@keelson/shared/model'
 import type { StateView } from '../../../state/index.ts'
-import { awaitsCurrentReplica } from '../../storage/replica/diskless-writers.ts'
-import { whyMembershipFrozen } from '../../storage/replica/membership.ts'
+import { whyNoneCurrent } from '../../storage/replica/proof.ts'
 import { decideAttachVolume, isReplicated } from '../../storage/volume/attach.ts'
-import { awaitsQuorumOverride } from '../../storage/volume/attach-quorum.ts'
+import { awaitsCurrentReplica } from '../../storage/volume/attach-checks.ts'
 import { LIBVIRT } from './libvirt.ts'
 import { offlineHolderOf, whyNoQuorumFailover } from './quorum-failover.ts'
 
@@ -20,7 +19,7 @@ export function showsAttachRefusal({ status }: VirtualMachine): boolean {
 
 /**
  * The VM's replicated volumes that have yet to be attached on its node. An existing attachment does
- * not count while it waits for an up-to-date replica or for a quorum override.
+ * not count while it waits for an up-to-date replica.
  */
 export function unattachedVolumes(state: StateView, { status }: VirtualMachine): readonly string[] {
   return status.disks.flatMap(({ volume }) => {
@@ -32,7 +31,7 @@ export function unattachedVolumes(state: StateView, { status }: VirtualMachine):
       (attachment) => attachment.node === status.node,
     )
 
-    return isAttached && !awaitsQuorumOverride(state, record, status.node) ? [] : volume
+    return isAttached ? [] : volume
   })
 }
 
@@ -102,7 +101,7 @@ function whyAttachRefused(
     // If another node still has the volume in use, fencing that node may not be enough: some
     // replica must also be known to have all its writes. Report that second obstacle right away.
     const nextObstacle =
-      error.reason === 'in-use' && whyMembershipFrozen(state, state.volumes.get(volume)!)
+      error.reason === 'in-use' && whyNoneCurrent(state, state.volumes.get(volume)!)
 
     const furtherDetails = nextObstacle
       ? [`also, ${nextObstacle.problem}`, nextObstacle.remedy]

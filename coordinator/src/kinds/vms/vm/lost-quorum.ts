@@ -3,14 +3,15 @@
  * decides whether they can restart on a node that has it. No timer is needed for safety here: the
  * new node waits until the old one reports that it has removed the guest.
  */
+
 import type { Replica, VirtualMachine, Volume } from '@keelson/shared/model'
 import { findConflict } from '../../../operations/index.ts'
 import { sharesVolume } from '../../../placement/index.ts'
 import type { StateView } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
-import { hasComparedWith } from '../../storage/replica/connections.ts'
-import { replicasNewerThan } from '../../storage/replica/newer-data.ts'
-import { dataReplicas } from '../../storage/replica/preconditions.ts'
+import { replicasWithAllWrites } from '../../storage/replica/current-replicas.ts'
+import { whyNoneCurrent } from '../../storage/replica/proof.ts'
+import { findSoleCopy } from '../../storage/replica/sole-copies.ts'
 import { LIBVIRT } from './libvirt.ts'
 import { runsOnAssignedNode } from './phase.ts'
 
@@ -54,23 +55,15 @@ export function whyWaitsForQuorum(state: StateView, vm: VirtualMachine): string 
   if (sharesVolume(state, vm.meta.name)) return 'it shares a volume with other VMs'
 
   for (const volume of volumesWithoutQuorum(state, vm)) {
-    const { meta, spec, status } = volume
+    const { meta, status } = volume
 
-    // If no node has quorum, a restart gains nothing. The guest continues when quorum returns.
-    const quorate = status.replicas.filter((replica) => hasQuorumAndData(state, replica))
-    if (quorate.length === 0) {
-      const checkCommand = `keelson volume attach ${meta.name} --node ${vm.status.node} --dry-run`
-      return `no other node has quorum; reconnect its replicas, or see what is missing: ${checkCommand}`
-    }
-
-    // Protocol A acknowledges writes that have not reached a peer.
-    if (state.classes.get(spec.storageClass)?.spec.replication?.protocol === 'A') {
-      return 'asynchronous replicas may lack its last writes'
-    }
-
-    // Replicas can regain quorum among themselves although all of them have missed writes.
-    if (!quorate.some((replica) => hasAllWrites(state, volume, replica))) {
-      return `the replicas with quorum may lack its last writes; reconnect ${vm.status.node} to them`
+    // Without another current replica, a restart gains nothing. The guest continues once quorum
+    // returns, or its node is granted the sole copy.
+    if (replicasWithAllWrites(state, volume).every(({ node }) => node === vm.status.node)) {
+      const obstacle = whyNoneCurrent(state, volume)
+      return obstacle
+        ? `${obstacle.problem}; ${obstacle.remedy}`
+        : `no other replica is known to have every write; reconnect ${vm.status.node} to its peers`
     }
 
     if (status.migration || findConflict(state, `volume/${meta.name}`, 'detach')) {
@@ -81,13 +74,18 @@ export function whyWaitsForQuorum(state: StateView, vm: VirtualMachine): string 
   return undefined
 }
 
-/** The nodes on which the VM would have no quorum either. */
+/** The nodes on which the VM could not write either. */
 export function nodesWithoutQuorum(state: StateView, vm: VirtualMachine): readonly string[] {
-  return volumesOf(state, vm).flatMap((volume) =>
-    volume.status.replicas
-      .filter((replica) => lacksQuorum(volume, replica))
-      .map(({ node }) => node),
-  )
+  return volumesOf(state, vm).flatMap((volume) => {
+    // A current replica that lacks quorum is granted the sole copy once it is the writer.
+    const current = replicasWithAllWrites(state, volume).filter(
+      ({ node }) => node !== vm.status.node,
+    )
+
+    return volume.status.replicas
+      .filter((replica) => lacksQuorum(volume, replica) && !current.includes(replica))
+      .map(({ node }) => node)
+  })
 }
 
 function volumesOf(state: StateView, { status }: VirtualMachine): readonly Volume[] {
@@ -98,7 +96,8 @@ function volumesOf(state: StateView, { status }: VirtualMachine): readonly Volum
  * Whether the replica's node cannot write to the volume because it has no DRBD quorum. Also true if
  * the node reaches no up-to-date data, which blocks writes even with quorum turned off.
  */
-function lacksQuorum({ status }: Volume, { node, phase, replication, role }: Replica): boolean {
+function lacksQuorum(volume: Volume, { node, phase, replication, role }: Replica): boolean {
+  const { status } = volume
   if (!replication) return false
 
   // A primary that counted toward quorum and has been replaced is left without peers. Its last
@@ -106,33 +105,13 @@ function lacksQuorum({ status }: Volume, { node, phase, replication, role }: Rep
   const isReplacedVoter = phase === 'Deleting' && role !== 'Diskless'
   if (isReplacedVoter && replication.role === 'Primary') return true
 
-  if (replication.quorum === false || replication.suspended.includes('no-data')) return true
+  const isGranted = findSoleCopy(volume, node)?.stage === 'Alone'
+  if (replication.quorum === false && !isGranted) return true
+  if (replication.suspended.includes('no-data')) return true
 
   // DRBD reports "no-data" only on a primary. An attached node that is still secondary just fails
   // to be promoted, so detect that case from the disk states.
   const isAttached = status.attachments?.some((attachment) => attachment.node === node) ?? false
   const reachesData = [replication, ...replication.peers].some(({ disk }) => disk === 'UpToDate')
   return status.initialized === true && isAttached && !reachesData
-}
-
-/**
- * Whether the replica is known to have all writes to the volume. Either no other replica can be
- * newer, or DRBD has compared it with every other data replica and found nothing newer. The second
- * test suffices if the writer is diskless, because such a node stores no writes itself.
- */
-function hasAllWrites(state: StateView, volume: Volume, replica: Replica): boolean {
-  return (
-    replicasNewerThan(state, volume, replica).length === 0 ||
-    dataReplicas(volume).every(
-      ({ node }) => node === replica.node || hasComparedWith(replica, node),
-    )
-  )
-}
-
-/**
- * Whether the replica is online, is UpToDate and has not lost quorum. The `quorum` flag is absent
- * for a volume with quorum turned off, so only `false` counts as lost.
- */
-function hasQuorumAndData(state: StateView, { node, replication }: Replica): boolean {
-  return isOnline(state, node) && replication?.disk === 'UpToDate' && replication.quorum !== false
 }

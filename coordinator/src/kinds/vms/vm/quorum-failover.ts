@@ -6,7 +6,7 @@ import type { VirtualMachine } from '@keelson/shared/model'
 import type { StateView } from '../../../state/index.ts'
 import { type AssignmentRecord, assignmentRecordId } from '../../common/assignment.ts'
 import { isOnline } from '../../common/lookup.ts'
-import { whyMembershipFrozen } from '../../storage/replica/membership.ts'
+import { whyNoneCurrent } from '../../storage/replica/proof.ts'
 import { areWritesReplicated } from '../../storage/volume/exclusive-access.ts'
 import { volumeOf } from '../../storage/volume/writers.ts'
 import { LIBVIRT } from './libvirt.ts'
@@ -85,20 +85,12 @@ export function offlineHolderOf(
 
 /**
  * Explains why the volume `name` prevents a failover from the unreachable `node`. Either the
- * surviving replicas are not known to have quorum, or they have quorum but cannot prove that they
- * have every write.
+ * surviving replicas cannot prove that they have every write, or the node may still be writing.
  */
 function describeUnprotected(state: StateView, name: string, node: string): string {
   const volume = state.volumes.get(name)
-  const hasQuorum = volume?.status.replicas.some(
-    (replica) =>
-      replica.node !== node && isOnline(state, replica.node) && replica.replication?.quorum,
-  )
-
-  // The check that guards changes of the replica set also says why no replica is provably current.
-  const obstacle = volume && hasQuorum && whyMembershipFrozen(state, volume)
-
+  const obstacle = volume && whyNoneCurrent(state, volume)
   return obstacle
     ? `volume ${name} has no replica that is known to be current: ${obstacle.problem} (${obstacle.remedy})`
-    : `volume ${name} is not known to have quorum on other nodes`
+    : `${node} is not known to have lost quorum on volume ${name}`
 }

@@ -3,11 +3,12 @@
  * one. A replica can move away or fall behind between a VM's placement and its attachment, or
  * lose its pool.
  */
+
 import type { Replica, VirtualMachine } from '@keelson/shared/model'
 import type { StateView } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
+import { replicasWithAllWrites } from '../../storage/replica/current-replicas.ts'
 import { isInFailedPool } from '../../storage/replica/failed-pools.ts'
-import { dataReplicas, isCurrent } from '../../storage/replica/preconditions.ts'
 import { showsAttachRefusal, unattachedVolumes } from './attach-refusal.ts'
 
 /**
@@ -21,8 +22,8 @@ export function nodesForStrandedVm(state: StateView, vm: VirtualMachine): readon
   const refused = showsAttachRefusal(vm) ? unattachedVolumes(state, vm) : []
   const blockedVolumes = [...refused, ...volumesInFailedPools(state, vm)]
   const usableNodesPerVolume = blockedVolumes.map((name) =>
-    dataReplicas(state.volumes.get(name)!).flatMap((replica) =>
-      isUsable(state, replica) ? replica.node : [],
+    replicasWithAllWrites(state, state.volumes.get(name)!).flatMap(({ node, phase }) =>
+      phase === 'Ready' ? node : [],
     ),
   )
 
@@ -50,14 +51,4 @@ function volumesInFailedPools(state: StateView, { status }: VirtualMachine): rea
   return status.disks
     .map(({ volume }) => volume)
     .filter((name) => state.volumes.get(name)?.status.replicas.some(isUnopenable))
-}
-
-function isUsable(state: StateView, replica: Replica): boolean {
-  const { node, phase, replication } = replica
-  return (
-    isOnline(state, node) &&
-    phase === 'Ready' &&
-    isCurrent(replica) &&
-    replication?.quorum !== false
-  )
 }

@@ -161,7 +161,7 @@ export interface VmVolumeCreation {
 
 /** Adds the new volumes of a VM to the draft, in the pools that the scheduler has chosen. */
 export function createVmVolumes(draft: Draft, volumes: VmVolumeCreation): void {
-  const { origin, places, requested, spec, tiebreakers, uids } = volumes
+  const { origin, places, requested, spec, uids } = volumes
   const createdReplicas: Replica[] = []
 
   for (const [index, { name, spec: volumeSpec }] of newVolumesOf(spec).entries()) {
@@ -175,7 +175,7 @@ export function createVmVolumes(draft: Draft, volumes: VmVolumeCreation): void {
     const replicas = newReplicas(
       usedNumbers,
       places[index]!,
-      tiebreakers[index]!,
+
       isAlwaysReplicated,
     )
 

@@ -1,0 +1,153 @@
+/**
+ * Decides when a writer may continue without quorum, and when it has to require quorum again. Any
+ * confirmed writer could be granted that safely; the waits here only prefer two disks to one.
+ */
+import {
+  isDiskful,
+  type PossibleWriter,
+  type Replica,
+  type SoleCopy,
+  type SoleCopyStage,
+  type Volume,
+} from '@keelson/shared/model'
+import {
+  isLimitedToTwoNodes,
+  type StateView,
+  stayingReplicas,
+  wantedCopies,
+  writesAloneByDesign,
+} from '../../../state/index.ts'
+import { isOnline } from '../../common/lookup.ts'
+import { isConnected } from './connections.ts'
+import { hasUsableData, inSyncWith } from './current-replicas.ts'
+import { hasApplied, isReporting } from './epochs.ts'
+import {
+  canEnforceCopies,
+  findSoleCopy,
+  hasLostDisk,
+  soleCopyOn,
+  withSoleCopy,
+} from './sole-copies.ts'
+import { findReplica } from './status.ts'
+import { activeWriters } from './writers.ts'
+
+/** How long a writer waits for peers that are online. A VM restarts beside them sooner. */
+export const PEER_PATIENCE_MS = 60_000
+
+/** Adds or updates the sole copy of each writer. */
+export function updateGrants(state: StateView, original: Volume, now: number): Volume {
+  let volume = original
+  for (const writer of activeWriters(original)) {
+    const replica = findReplica(volume, writer.node)
+    if (!replica || writer.stage === 'Replaced' || replica.phase === 'Deleting') continue
+
+    const copy = nextSoleCopy(state, volume, writer, replica, now)
+    if (copy) volume = withSoleCopy(volume, copy)
+  }
+
+  return volume
+}
+
+function nextSoleCopy(
+  state: StateView,
+  volume: Volume,
+  writer: PossibleWriter,
+  replica: Replica,
+  now: number,
+): SoleCopy | undefined {
+  const previous = findSoleCopy(volume, writer.node)
+
+  // An entry says that its node has every earlier write, which an unconfirmed one may lack.
+  if (writer.isUnconfirmed) return previous
+
+  const isAlone = mayWriteAlone(state, volume, writer, replica, now)
+  if (!previous && !isAlone && canEnforceCopies(state, volume, replica)) return undefined
+
+  const { remote: _, ...copy } = previous ?? soleCopyOn(replica, 'Guarded', now)
+  const stage = isAlone ? 'Alone' : stageWithQuorum(state, replica, copy.stage)
+  return { ...copy, stage, ...(isRemote(state, volume, replica, previous) && { remote: true }) }
+}
+
+function stageWithQuorum(state: StateView, replica: Replica, stage: SoleCopyStage): SoleCopyStage {
+  if (stage === 'Alone') return 'Ending'
+  return stage === 'Ending' && !hasApplied(state, replica) ? 'Ending' : 'Guarded'
+}
+
+/** Whether the writer's writes are on its peers' disks rather than on its own. */
+function isRemote(
+  state: StateView,
+  volume: Volume,
+  replica: Replica,
+  previous: SoleCopy | undefined,
+): boolean {
+  if (!isDiskful(replica)) return true
+
+  // Only a primary's report tells. After a reboot, a disk that had failed can look UpToDate.
+  if (replica.replication?.role !== 'Primary') return previous?.remote === true
+  if (!hasLostDisk(replica)) return false
+
+  // A sole copy that has failed stays the sole copy, unless a peer has caught up with it.
+  return !previous || previous.remote === true || inSyncWith(state, volume, replica).length > 0
+}
+
+function mayWriteAlone(
+  state: StateView,
+  volume: Volume,
+  writer: PossibleWriter,
+  replica: Replica,
+  now: number,
+): boolean {
+  if (writesAloneByDesign(state, volume)) return true
+
+  const stage = findSoleCopy(volume, writer.node)?.stage
+  if (!isReporting(state, replica)) return stage === 'Alone'
+
+  // Of two primaries, either may have the guest, and the other would miss its writes.
+  const isDualPrimary = activeWriters(volume).length > 1 || volume.status.attachments?.length === 2
+  if (isDualPrimary) return false
+
+  // DRBD 9 can demote a frozen primary by force, whereas 8.4 has to finish its writes.
+  const needsToWrite = writer.stage === 'Attached' || isLimitedToTwoNodes(state, volume)
+  if (!needsToWrite && stage !== 'Alone') return false
+
+  // Without quorum, DRBD hangs on a primary whose disk has failed.
+  const inSyncCount = inSyncWith(state, volume, replica).length
+  const hasData = isDiskful(replica) ? hasUsableData(volume, replica) : inSyncCount > 0
+  if (!hasData) return stage === 'Alone' && !hasLostDisk(replica)
+
+  // A resize makes the peers Inconsistent, and the writer's DRBD does not always notice.
+  if (isDiskful(replica) && isGrowing(volume)) return true
+  if (inSyncCount >= wantedCopies(state, volume)) return false
+  if (stage === 'Alone' || stage === 'Ending') return true
+
+  // A diskless writer keeps quorum through a peer that has it.
+  if (!isDiskful(replica) && replica.replication?.quorum !== false) return false
+  return !shouldAwaitPeers(state, volume, replica, now)
+}
+
+function isGrowing({ spec, status }: Volume): boolean {
+  return status.actualSizeBytes > 0 && status.actualSizeBytes < spec.sizeBytes
+}
+
+/** Whether the missing peers may be about to connect, or may offer two disks elsewhere. */
+function shouldAwaitPeers(state: StateView, volume: Volume, writer: Replica, now: number): boolean {
+  const peers = stayingReplicas(state, volume).filter(({ node }) => node !== writer.node)
+  const missing = peers.filter(({ node }) => !isConnected(writer, node))
+  if (missing.every(({ node, phase }) => !isOnline(state, node) || phase === 'Failed')) return false
+
+  // A running writer stalls, so it waits only if the others have enough disks among themselves.
+  const isPrimary = writer.replication?.role === 'Primary'
+  if (isPrimary && missing.length < wantedCopies(state, volume)) return false
+
+  const attachment = volume.status.attachments?.find(({ node }) => node === writer.node)
+  return now - Math.max(writer.reportedAt ?? 0, attachment?.attachedAt ?? 0) < PEER_PATIENCE_MS
+}
+
+/** Whether a writer lacks quorum and has no grant, which time alone may change. */
+export function awaitsGrant(volume: Volume): boolean {
+  return activeWriters(volume).some(({ node }) => {
+    const { replication } = findReplica(volume, node) ?? {}
+    const isBlocked = replication?.quorum === false || replication?.role !== 'Primary'
+    return isBlocked && findSoleCopy(volume, node)?.stage !== 'Alone'
+  })
+}

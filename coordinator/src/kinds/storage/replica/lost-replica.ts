@@ -1,0 +1,67 @@
+/** Accounts for a replica whose disk is gone for good, with its node or its pool. */
+import { isDiskful, isRetired, type Replica, type Volume } from '@keelson/shared/model'
+import { isLimitedToTwoNodes, recordedCopies, type StateView } from '../../../state/index.ts'
+import { replicasWithAllWrites } from './current-replicas.ts'
+import { dataReplicas, hasSynced } from './preconditions.ts'
+import { reinstate, retiredReplicas, withRetiredNode } from './retirement.ts'
+import { findSoleCopy, withoutSoleCopy, withUnknownWriter } from './sole-copies.ts'
+import { findReplica, unlessEmpty, withStatus } from './status.ts'
+
+/** Whether the data replica may have acknowledged writes that no remaining disk has. */
+export function mayHaveOnlyCopy(state: StateView, volume: Volume, replica: Replica): boolean {
+  const { discardingNode, retiredNodes = [], soleCopies = [] } = volume.status
+  const { node } = replica
+  const others = [...dataReplicas(volume), ...retiredReplicas(volume)].filter(
+    (other) => other.node !== node,
+  )
+
+  if (!others.some(hasSynced)) return true
+  if (node === discardingNode || replica.drbdNodeId === undefined) return false
+
+  const own = findSoleCopy(volume, node)
+  if (own && !own.remote) return true
+  if (replicasWithAllWrites(state, volume).some((other) => other.node !== node)) return false
+
+  // A remote writer's writes can be on any one disk.
+  if (soleCopies.length > 0) return soleCopies.some((copy) => copy.remote && copy.node !== node)
+
+  const goneCount = retiredNodes.length - retiredReplicas(volume).length
+  const failed = others.filter(({ phase }) => phase === 'Failed')
+  return 1 + goneCount + failed.length >= recordedCopies(volume)
+}
+
+/**
+ * Removes the record of a lost replica or client. The caller must have an administrator's consent
+ * if `mayHaveOnlyCopy` holds; the newest of the remaining replicas then becomes current.
+ */
+export function withoutLostReplica(
+  state: StateView,
+  original: Volume,
+  node: string,
+  now: number,
+): Volume {
+  const lost = findReplica(original, node)
+  const replicas = original.status.replicas.filter((replica) => replica !== lost)
+  let volume = withStatus(original, { replicas })
+
+  const wasMember = lost && (lost.phase !== 'Deleting' || isRetired(original, lost))
+  if (!wasMember || !isDiskful(lost) || lost.drbdNodeId === undefined) return volume
+  if (!original.status.initialized) return volume
+
+  volume = withLastDataReinstated(state, volume)
+
+  if (!mayHaveOnlyCopy(state, original, lost)) {
+    return isRetired(original, lost) ? volume : withRetiredNode(volume, node)
+  }
+
+  const retiredNodes = unlessEmpty(retiredReplicas(volume).map((replica) => replica.node))
+  return withUnknownWriter(withStatus(withoutSoleCopy(volume, node), { retiredNodes }), now)
+}
+
+/** A retired replica is the volume's data if no other has any. */
+function withLastDataReinstated(state: StateView, volume: Volume): Volume {
+  const retired = retiredReplicas(volume).find(hasSynced)
+  if (!retired || dataReplicas(volume).some(hasSynced)) return volume
+  if (dataReplicas(volume).length >= 2 && isLimitedToTwoNodes(state, volume)) return volume
+  return reinstate(volume, retired)
+}

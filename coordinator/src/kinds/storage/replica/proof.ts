@@ -1,0 +1,75 @@
+/** Explains why a volume has no replica that is known to be current, and what to do about it. */
+import { KeelsonError } from '@keelson/shared/errors'
+import type { Replica, Volume } from '@keelson/shared/model'
+import { type StateView, stayingReplicas } from '../../../state/index.ts'
+import { isOnline } from '../../common/lookup.ts'
+import { hasUsableData, nodesNewerThan, replicasWithAllWrites } from './current-replicas.ts'
+import { wasRemovedAfterBackup } from './former-peers.ts'
+import { findSoleCopy } from './sole-copies.ts'
+import { findReplica } from './status.ts'
+import { whyUnreported } from './unrecorded-writers.ts'
+
+/** Why a volume has to wait, and what an administrator can do about it. */
+export interface Obstacle {
+  readonly problem: string
+  readonly remedy: string
+}
+
+/** Why none of the volume's online replicas with data is known to be current, if that is so. */
+export function whyNoneCurrent(state: StateView, volume: Volume): Obstacle | undefined {
+  const unreported = whyUnreported(state, volume)
+  if (unreported || replicasWithAllWrites(state, volume).length > 0) return unreported
+
+  const candidates = stayingReplicas(state, volume).filter(
+    ({ node, replication }) =>
+      isOnline(state, node) && /^(UpToDate|Consistent|Outdated)$/.test(replication?.disk ?? ''),
+  )
+
+  const best = candidates.find((replica) => hasUsableData(volume, replica)) ?? candidates[0]
+  return best && whyNotCurrent(state, volume, best)
+}
+
+/** Names a node that may have writes which the replica lacks. Undefined if there is none. */
+export function whyNotCurrent(
+  state: StateView,
+  volume: Volume,
+  replica: Replica,
+): Obstacle | undefined {
+  const { name } = volume.meta
+  const newerNodes = nodesNewerThan(state, volume, replica)
+  const isUsable = (node: string): boolean =>
+    isOnline(state, node) && findReplica(volume, node)?.phase === 'Ready'
+
+  const newer = newerNodes.find(isUsable) ?? newerNodes[0]
+  if (newer === undefined) return undefined
+
+  const isSoleCopy = findSoleCopy(volume, newer) !== undefined
+  const problem = `${newer} may have writes that ${replica.node} lacks${isSoleCopy ? ', because it is the sole copy' : ''}`
+
+  // A removed replica that a cluster restore brought back is kept disconnected.
+  if (wasRemovedAfterBackup(volume, replica.node)) {
+    const command = `keelson volume resolve ${name} --discard ${replica.node}`
+    const remedy = `${replica.node} was removed after the restored backup; to discard its data: ${command}`
+    return { problem, remedy }
+  }
+
+  if (isUsable(newer)) {
+    const remedy = `use ${newer}, or wait until ${replica.node} has reconnected to it and resynced`
+    return { problem, remedy }
+  }
+
+  const command = `keelson volume attach ${name} --node ${replica.node} --force`
+  return { problem, remedy: `bring ${newer} back, or discard those writes: ${command}` }
+}
+
+/** Raises FAILED_PRECONDITION, reason `breaks-redundancy`, if a new replica has no source. */
+export function requireCurrentReplica(state: StateView, volume: Volume): void {
+  const obstacle = whyNoneCurrent(state, volume)
+  if (!obstacle) return
+
+  throw new KeelsonError(
+    'FAILED_PRECONDITION',
+    `volume "${volume.meta.name}" cannot get a new replica: ${obstacle.problem}; ${obstacle.remedy}`,
+    { reason: 'breaks-redundancy' },
+  )
+}

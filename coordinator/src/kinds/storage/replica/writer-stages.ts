@@ -1,0 +1,188 @@
+/**
+ * Moves each writer through its stages:
+ *
+ *   Waiting → Attached → Detaching → (gone)
+ *                            ↓          ↑
+ *                        Replaced → CutOff
+ */
+
+import { isDiskful, type PossibleWriter, type Replica, type Volume } from '@keelson/shared/model'
+import type { StateView } from '../../../state/index.ts'
+import { dualPrimaryCopies, writesAloneByDesign } from '../../../state/index.ts'
+import { isOnline } from '../../common/lookup.ts'
+import { inSyncWith, isCurrent } from './current-replicas.ts'
+import { hasApplied, isFresh, withNewEpoch } from './epochs.ts'
+import { afterConfirmation, afterRelease, withoutSoleCopy } from './sole-copies.ts'
+import { findReplica, withStatus } from './status.ts'
+import { isConfirmedOff } from './unreachable-node.ts'
+import { activeWriters, findWriter, isOutvoted, lacksDisks, withWriter } from './writers.ts'
+
+/** Brings the writers in line with the attachments. */
+export function followAttachments(state: StateView, original: Volume): Volume {
+  const { attachments = [], replicas, writers = [] } = original.status
+  const isAttached = (node: string): boolean => attachments.some((one) => one.node === node)
+  let volume = original
+
+  for (const writer of writers) {
+    if (!isAttached(writer.node)) volume = afterDetach(state, volume, writer)
+  }
+
+  for (const { node } of attachments) volume = afterAttach(state, volume, node)
+
+  // A node can be primary without an attachment, such as after booting with an old desired state.
+  for (const { node, phase, replication } of replicas) {
+    if (phase === 'Deleting' || replication?.role !== 'Primary') continue
+    if (findWriter(volume, node)) continue
+
+    volume = withWriter(volume, node, { node, stage: 'Detaching', isUnconfirmed: true })
+  }
+
+  return volume
+}
+
+function afterDetach(state: StateView, volume: Volume, writer: PossibleWriter): Volume {
+  const { node, stage } = writer
+  if (stage === 'Waiting') return withWriter(volume, node, undefined)
+  if (stage !== 'Attached') return volume
+
+  // A second primary may have missed the last writes of the one that leaves.
+  let detached = withWriter(volume, node, { ...writer, stage: 'Detaching' })
+  for (const other of activeWriters(volume)) {
+    if (other.node === node) continue
+
+    detached = withWriter(detached, other.node, { ...other, isUnconfirmed: true })
+    detached = withNewEpoch(state, detached, other.node)
+  }
+
+  // Only a report in this epoch acknowledges the detach: a promotion may follow an older one.
+  return withNewEpoch(state, detached, node)
+}
+
+function afterAttach(state: StateView, volume: Volume, node: string): Volume {
+  const writer = findWriter(volume, node)
+  if (!writer) return withWriter(volume, node, { node, stage: 'Waiting' })
+  if (writer.stage !== 'Detaching') return volume
+
+  // It has not stopped writing, so no other node has begun.
+  return withNewEpoch(state, withWriter(volume, node, { ...writer, stage: 'Attached' }), node)
+}
+
+/** Has the peers refuse each detached writer that cannot acknowledge it. */
+export function replaceLostWriters(state: StateView, original: Volume): Volume {
+  let volume = original
+  for (const { node, stage } of original.status.writers ?? []) {
+    if (stage !== 'Detaching' || isOnline(state, node)) continue
+
+    const isMember = (findReplica(volume, node)?.phase ?? 'Deleting') !== 'Deleting'
+    if (!isMember || isConfirmedOff(state, volume, node) || isOutvoted(state, volume, node)) {
+      volume = withWriter(volume, node, { node, stage: 'Replaced' })
+    }
+  }
+
+  return volume
+}
+
+/** Ends the writers that have acknowledged their detach, or that enough peers refuse. */
+export function endWriters(state: StateView, original: Volume, now: number): Volume {
+  let volume = original
+  for (const writer of original.status.writers ?? []) {
+    const { node, stage } = writer
+    if (stage === 'Waiting' || stage === 'Attached') continue
+
+    if (hasReleased(state, volume, writer)) {
+      volume = withWriter(afterRelease(state, volume, writer, now), node, undefined)
+    } else if (stage === 'Replaced' && isRefusedByEnough(state, volume, node)) {
+      volume = withWriter(volume, node, { node, stage: 'CutOff' })
+    }
+  }
+
+  return volume
+}
+
+function hasReleased(state: StateView, volume: Volume, { node, stage }: PossibleWriter): boolean {
+  const replica = findReplica(volume, node)
+
+  // Without a replica, the node has deleted it, or has been deleted as lost and may still run.
+  if (!replica) return isOnline(state, node) || stage === 'CutOff'
+  return isFresh(state, replica) && replica.replication?.role !== 'Primary'
+}
+
+function isRefusedByEnough(state: StateView, volume: Volume, node: string): boolean {
+  return lacksDisks(state, volume, node, (replica) => hasApplied(state, replica))
+}
+
+/** Lets an attached node write once no other may, and it is proven to read current data. */
+export function confirmWriters(state: StateView, original: Volume, now: number): Volume {
+  let volume = original
+  for (const { isUnconfirmed, node, stage } of original.status.writers ?? []) {
+    const awaitsProof = stage === 'Waiting' || (stage === 'Attached' && isUnconfirmed)
+    const replica = findReplica(volume, node)
+    if (!awaitsProof || !replica || !mayWrite(state, volume, replica)) continue
+
+    volume = withWriter(volume, node, { node, stage: 'Attached' })
+    volume = withNewEpoch(state, afterConfirmation(state, volume, replica, now), node)
+  }
+
+  return volume
+}
+
+function mayWrite(state: StateView, volume: Volume, replica: Replica): boolean {
+  const others = activeWriters(volume).filter(({ node }) => node !== replica.node)
+
+  return (
+    others.every((source) => acceptsSecondPrimary(state, volume, source)) &&
+    readsCurrentData(state, volume, replica)
+  )
+}
+
+/** Whether a writer is the source of a live migration, and requires a majority of disks. */
+function acceptsSecondPrimary(state: StateView, volume: Volume, writer: PossibleWriter): boolean {
+  const source = findReplica(volume, writer.node)
+  if (!source || writer.stage !== 'Attached' || writer.isUnconfirmed) return false
+  if (writesAloneByDesign(state, volume)) return true
+
+  // DRBD applies a quorum setting only while it has the disks for it.
+  const hasDisks = inSyncWith(state, volume, source).length >= dualPrimaryCopies(state, volume)
+  return hasDisks && hasApplied(state, source)
+}
+
+/** Whether the node's own replica is current or, if it has no data, one that it is connected to. */
+function readsCurrentData(state: StateView, volume: Volume, replica: Replica): boolean {
+  if (!isFresh(state, replica)) return false
+
+  // A running primary accepts no data that lacks its own writes.
+  const isPrimary = replica.replication?.role === 'Primary'
+  const judged = isPrimary ? withoutSoleCopy(volume, replica.node) : volume
+  const sources = inSyncWith(state, volume, replica)
+  const own = sources.find(({ node }) => node === replica.node)
+
+  return (own ? [own] : sources).some((source) => isCurrent(state, judged, source))
+}
+
+/** After its reboot, a writer without its own data would accept a stale peer's. */
+export function afterReboot(state: StateView, volume: Volume, node: string): Volume {
+  const writer = findWriter(volume, node)
+  const isRemote = volume.status.soleCopies?.some((copy) => copy.node === node && copy.remote)
+  if (!writer || !isRemote || !activeWriters(volume).includes(writer)) return volume
+
+  // Its last writes may be newer than every report.
+  return withNewEpoch(state, withWriter(volume, node, { ...writer, isUnconfirmed: true }))
+}
+
+/** Deletes the diskless clients that no longer write. */
+export function dropIdleClients(volume: Volume): Volume {
+  const isIdleClient = (replica: Replica): boolean => {
+    if (isDiskful(replica) || replica.phase === 'Deleting') return false
+
+    const stage = findWriter(volume, replica.node)?.stage
+    return stage === undefined || stage === 'Replaced' || stage === 'CutOff'
+  }
+
+  if (!volume.status.replicas.some(isIdleClient)) return volume
+
+  const replicas = volume.status.replicas.map((replica) =>
+    isIdleClient(replica) ? { ...replica, phase: 'Deleting' as const } : replica,
+  )
+
+  return withStatus(volume, { replicas })
+}
