@@ -5686,7 +5686,7 @@ const BgpSpeakerShape: Shape = {
   node: '',
   announcing: false,
   message: '',
-  addresses: [''],
+  addresses: { maybe: [''] },
 }
 
 const ListNetworksResponseShape: Shape = {

@@ -84,7 +84,7 @@ export const bgpSpeakerCodec = to.record<pb.BgpSpeaker, model.BgpSpeaker>({
   node: to.text,
   announcing: to.bool,
   message: to.text,
-  addresses: to.texts,
+  addresses: to.unlessEmpty(to.texts),
 })
 
 export const networkStatusCodec = to.record<pb.NetworkStatus, model.NetworkStatus>({

@@ -179,7 +179,7 @@ export interface BgpSpeaker {
   /** Which sessions are down, and why; empty if all are established. */
   readonly message: string
   /** Addresses from which it connects to directly connected peers. */
-  readonly addresses: readonly string[]
+  readonly addresses?: readonly string[]
 }
 
 /** Observed state of a network. */
