@@ -4,7 +4,7 @@
  */
 
 import { KeelsonError } from '@keelson/shared/errors'
-import type { VirtualMachine } from '@keelson/shared/model'
+import { sameData, type VirtualMachine } from '@keelson/shared/model'
 import { failOperations, findConflict, requireNoConflict } from '../../../operations/index.ts'
 import {
   createDraft,
@@ -186,7 +186,8 @@ function asDeleting(vm: VirtualMachine, keepVolumes: boolean, now: number): Virt
     return { ...disk, source: { ...source, newVolume: { ...source.newVolume, keep: true } } }
   })
 
-  return { ...vm, meta: { ...meta, deletionRequestedAt }, spec: { ...spec, disks } }
+  const generation = meta.generation + (sameData(disks, spec.disks) ? 0 : 1)
+  return { ...vm, meta: { ...meta, deletionRequestedAt, generation }, spec: { ...spec, disks } }
 }
 
 /**
