@@ -20,7 +20,7 @@ import { bridges, createRoutedWorld, EXIT, GATEWAYS, PUBLIC, subnet } from './ro
 import { PASSWORD, PEER, startUpstream, type Upstream } from './upstream-router.ts'
 
 const NODE = GATEWAYS[0]!
-const SPEAKER = '192.0.2.100'
+const SPEAKER = '192.0.2.254'
 const PREFIX = '2001:db8:100::/64'
 const BGP = { asn: 64_512, peers: [PEER], nodeSelector: '', bfd: true, multihop: false }
 const { signal } = new AbortController()
@@ -166,7 +166,7 @@ it('does not blame the password for a peer on a subnet where the node has no add
 
 it('changes to an IPv6 peer, and removes the link when BGP is turned off', async () => {
   configure({ peers: [{ ...PEER, address: '2001:db8::1' }] })
-  await untilAnnouncedFrom('2001:db8::3')
+  await untilAnnouncedFrom('2001:db8::ffff')
   expect(await onNode('ip address; ip route')).not.toContain('192.0.2.')
 
   world.network('public', PUBLIC)

@@ -302,26 +302,27 @@ describe('the addresses of BGP speakers', () => {
 
   it('come from the subnet, last through a reboot, and go to no router until BGP is off', () => {
     world.network('public', { ...PUBLIC, bgp: BGP })
-    expect(addresses()).toEqual(['192.0.2.100', '192.0.2.101'])
+    expect(addresses()).toEqual(['192.0.2.254', '192.0.2.253'])
 
     record(FIRST, ['eth0'])
     world.router('edge', { networks: [], exit: EXIT })
-    expect(world.state.table('router').get('edge')!.status.exitAddress).toBe('192.0.2.102')
+    expect(world.state.table('router').get('edge')!.status.exitAddress).toBe('192.0.2.100')
 
     record(NODES[2]!, ['br-ext'])
     record(FIRST, ['br-ext'])
-    expect(addresses()).toEqual(['192.0.2.100', '192.0.2.101', '192.0.2.103'])
-    expect(linkOf(FIRST)).toEqual({ bridge: 'br-ext', vlanId: 0, addresses: ['192.0.2.100/24'] })
+    expect(addresses()).toEqual(['192.0.2.254', '192.0.2.253', '192.0.2.252'])
+    expect(linkOf(FIRST)).toEqual({ bridge: 'br-ext', vlanId: 0, addresses: ['192.0.2.254/24'] })
+    expect(world.state.plugged.of('public').addresses).toContain('192.0.2.254')
 
     world.network('public', PUBLIC)
-    expect([...world.state.plugged.of('public').addresses]).toEqual(['192.0.2.102'])
+    expect([...world.state.plugged.of('public').addresses]).toEqual(['192.0.2.100'])
   })
 
   it("are not assigned to a node that has its own, and do not prevent the network's deletion", () => {
     record(FIRST, ['br-ext'], '192.0.2.21')
     world.network('public', { ...PUBLIC, bgp: BGP })
     world.tell()
-    expect(addresses()).toEqual(['192.0.2.21', '192.0.2.100'])
+    expect(addresses()).toEqual(['192.0.2.21', '192.0.2.254'])
     expect(linkOf(FIRST)).toBeUndefined()
 
     world.run('DeleteNetwork', 'public', { name: 'public' })

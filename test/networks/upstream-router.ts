@@ -28,8 +28,8 @@ const BGP_CONFIG = `router bgp ${PEER.asn}
  neighbor nodes bfd
  neighbor 192.0.2.21 peer-group nodes
  neighbor 192.0.2.22 peer-group nodes
- neighbor 192.0.2.100 peer-group nodes
- neighbor 2001:db8::3 peer-group nodes
+ neighbor 192.0.2.254 peer-group nodes
+ neighbor 2001:db8::ffff peer-group nodes
  address-family ipv4 unicast
   network 203.0.113.0/24
  exit-address-family

@@ -16,7 +16,7 @@ import type { CommandOf, Decision } from '../../common/command.ts'
 import { speakersOf } from './bgp-speakers.ts'
 import { hasLink } from './physical.ts'
 import type { NetworkRecord } from './records.ts'
-import { nextAddress } from './subnets.ts'
+import { lastFreeAddress } from './subnets.ts'
 
 /** Earlier coordinators would give the addresses to routers too. */
 const SCHEMA = 26
@@ -70,7 +70,7 @@ function needsAddress(
  * is missing, as after a reboot. A speaker gets none if the subnet is full.
  */
 function wantedAddresses(state: StateView, network: NetworkRecord): Assigned {
-  const { last, meta, speakerAddresses = {}, spec } = network
+  const { meta, speakerAddresses = {}, spec } = network
   const subnets = peerSubnets(network)
   if (subnets.length === 0) return {}
 
@@ -96,7 +96,9 @@ function wantedAddresses(state: StateView, network: NetworkRecord): Assigned {
         continue
       }
 
-      const address = nextAddress(subnet, taken, last.addresses[subnet.cidr])
+      // A manifest creates the network before the routers and VMs that name their addresses. Those
+      // were allocated from the start of the range, so speakers take theirs from its end.
+      const address = lastFreeAddress(subnet, taken)
       if (address === undefined) continue
 
       taken.add(address)

@@ -64,4 +64,21 @@ export function nextAddress(
   return undefined
 }
 
+/**
+ * The last address that is not taken. A large subnet is searched from the end of its first block of
+ * 65,536, which keeps an IPv6 address short. Undefined if all are taken.
+ */
+export function lastFreeAddress(subnet: Subnet, taken: ReadonlySet<string>): string | undefined {
+  const ranges = assignableRanges(subnet)
+  const blockEnd = (ranges[0]?.first ?? 0n) | 0xffffn
+  for (const { family, first, last } of ranges.toReversed()) {
+    for (let value = last < blockEnd ? last : blockEnd; value >= first; value--) {
+      const text = formatIpAddress(family, value)
+      if (!taken.has(text)) return text
+    }
+  }
+
+  return nextAddress(subnet, taken, undefined)
+}
+
 const max = (a: bigint, b: bigint) => (a > b ? a : b)
