@@ -346,8 +346,11 @@ function tryMove(
     return `it is in use on ${move.fromNode}; detach it first`
   }
 
-  // A pending scheduled or backup snapshot only delays a real move, so it is no blocker.
-  if (volume) dropPendingSnapshots(trial, volume)
+  // These only delay a real move, so they are no blockers.
+  if (volume) {
+    dropPendingSnapshots(trial, volume)
+    finishTiebreakerMove(trial, volume, move.fromNode)
+  }
 
   const draft = createDraft(trial, stamp)
 
@@ -391,6 +394,25 @@ function dropPendingSnapshots(trial: ClusterState, volume: Volume): void {
   for (const id of pendingExpendableSnapshots(trial, volume.meta.name)) {
     trial.apply([{ kind: 'snapshot', id, value: undefined }], trial.revision)
   }
+}
+
+/**
+ * Ends the move of a tiebreaker between other nodes in a drain's scratch state. The cluster starts
+ * one by itself when a node is uncordoned, which is just when the next node is drained.
+ */
+function finishTiebreakerMove(trial: ClusterState, volume: Volume, drainedNode: string): void {
+  const { move, replicas } = volume.status
+  if (!move || move.transfer || [move.fromNode, move.toNode].includes(drainedNode)) return
+  if (replicas.find(({ node }) => node === move.toNode)?.role !== 'TieBreaker') return
+
+  const value = volumeAfterMove(trial, volume, move.fromNode)
+  trial.apply(
+    [
+      { kind: 'volume', id: volume.meta.name, value },
+      { kind: 'operation', id: move.operation, value: undefined },
+    ],
+    trial.revision,
+  )
 }
 
 /**
