@@ -38,6 +38,9 @@ it.each(['detached', 'rebooted'])(
       else faults.powerOff(next)()
 
       await until(() => device(next)?.role === 'Secondary' && device(next)?.disk === 'UpToDate')
+
+      // Only a replica that is connected to the tiebreaker learns of the old primary through it.
+      await until(() => device(next)?.peers.some(({ connection }) => connection === 'Connected'))
       reachTiebreaker()
       await until(() => device(next)?.disk === 'Outdated')
       reachPeer()

@@ -7,6 +7,14 @@ const ATTACH = { volume: 'v', sharedMs: 0, force: false }
 
 const statusOf = ({ state }: Scenario) => state().volumes.get('v')!.status
 
+/** Creates the volume with two replicas. Returns their nodes, followed by the other nodes. */
+async function createOnTwoNodes(scenario: Scenario): Promise<string[]> {
+  await scenario.createVolume('v', { replicas: 2 })
+
+  const holders = statusOf(scenario).replicas.map(({ node }) => node)
+  return [...new Set([...holders, ...scenario.state().nodes.sortedIds()])]
+}
+
 /** Fails the writer's pool while its peer moves. Returns the nodes, and the pool's repair. */
 async function failPoolDuringMove(scenario: Scenario) {
   const { createVolume, faults, host, run, until, wait } = scenario
@@ -86,15 +94,15 @@ it.each([
   'after a cluster restore, keeps the newer writes on the source node of a move if that node %s',
   (_, reports) =>
     runScenario({ drbd: 8, nodes: 4 }, async (scenario) => {
-      const { attempt, createVolume, faults, run, wait, world } = scenario
+      const { attempt, faults, run, wait, world } = scenario
       const move = (fromNode: string, toNode: string) =>
         run('MoveReplica', { volume: 'v', fromNode, toNode, toPool: '' })
 
-      await createVolume('v', { replicas: 2 })
-      expect(statusOf(scenario).replicas.map(({ node }) => node)).toEqual(['n1', 'n2'])
+      const [source = '', peer = '', target = '', nextTarget = ''] =
+        await createOnTwoNodes(scenario)
 
-      faults.cutReplication('n3')
-      await move('n1', 'n3')
+      faults.cutReplication(target)
+      await move(source, target)
       await wait(1_000)
 
       const backup = world.disk.clone()
@@ -103,14 +111,14 @@ it.each([
       await wait(10_000)
 
       // The former source writes while the next move has disconnected the other replica.
-      faults.cutReplication('n4')
-      await run('AttachVolume', { ...ATTACH, node: 'n1' })
-      await move('n2', 'n4')
+      faults.cutReplication(nextTarget)
+      await run('AttachVolume', { ...ATTACH, node: source })
+      await move(peer, nextTarget)
       await wait(3_000)
 
-      faults.cutLink('n1', 'n2')
+      faults.cutLink(source, peer)
 
-      const reconnect = reports ? undefined : faults.cutControl('n1')
+      const reconnect = reports ? undefined : faults.cutControl(source)
       faults.restore(backup)
       await wait(10_000)
       await run('CancelOperation', { name: operation })
@@ -119,36 +127,38 @@ it.each([
 
       expect(statusOf(scenario).discardingNode).toBeUndefined()
 
-      const refusal = await attempt('AttachVolume', { ...ATTACH, node: 'n2' })
+      const refusal = await attempt('AttachVolume', { ...ATTACH, node: peer })
       expect(refusal?.message).toMatch('outdated')
     }),
 )
 
-/** Starts a move from n1 to n3 beside a writer on n2, and waits for some changes of its record. */
-async function advanceMove(scenario: Scenario, changes: number) {
-  const { createVolume, run, until, wait } = scenario
-  await createVolume('v', { replicas: 2 })
-  await run('AttachVolume', { ...ATTACH, node: 'n2' })
+/** Starts a move beside a writer, and waits for some changes of its record. Returns the writer. */
+async function advanceMove(scenario: Scenario, changes: number): Promise<string> {
+  const { run, until, wait } = scenario
+  const [source = '', writer = '', target = ''] = await createOnTwoNodes(scenario)
+  await run('AttachVolume', { ...ATTACH, node: writer })
   await wait(2_000)
-  await run('MoveReplica', { volume: 'v', fromNode: 'n1', toNode: 'n3', toPool: '' })
+  await run('MoveReplica', { volume: 'v', fromNode: source, toNode: target, toPool: '' })
 
   for (let change = 0; change < changes && statusOf(scenario).move; change++) {
     const before = statusOf(scenario)
     await until(() => statusOf(scenario) !== before, 2)
   }
+
+  return writer
 }
 
 it('causes no split brain if the writing node is destroyed at any step of a replica move', async () => {
   for (let step = 0, isMoving = true; isMoving; step++) {
     await runScenario({ drbd: 8, nodes: 4 }, async (scenario) => {
       const { faults, run, until, wait, world } = scenario
-      await advanceMove(scenario, step)
+      const writer = await advanceMove(scenario, step)
       isMoving = statusOf(scenario).move !== undefined
 
-      faults.destroy('n2')
+      faults.destroy(writer)
       await wait(10_000)
-      await run('ConfirmNodeOff', { node: 'n2', why: 'destroyed' })
-      await run('LoseNode', { node: 'n2', acceptDataLoss: true })
+      await run('ConfirmNodeOff', { node: writer, why: 'destroyed' })
+      await run('LoseNode', { node: writer, acceptDataLoss: true })
 
       await until(() => checkRepaired(scenario).length === 0, 1_000)
       expect(statusOf(scenario).replicas).toHaveLength(2)

@@ -171,19 +171,24 @@ it('after a cluster restore, does not rebuild from a replica without quorum whil
   }))
 
 it('after a cluster restore, places no replica on a node that has not yet reported its existing replicas', () =>
-  runScenario({ nodes: 4 }, async ({ attempt, createVolume, faults, run, wait, world }) => {
-    const add = { volume: 'v', node: 'n4', pool: '' }
+  runScenario({ nodes: 4 }, async ({ attempt, createVolume, faults, run, state, wait, world }) => {
     await createVolume('v', { replicas: 3 })
 
+    const holders = state()
+      .volumes.get('v')!
+      .status.replicas.map(({ node }) => node)
+
+    const spare = world.hosts.find(({ name }) => !holders.includes(name))!.name
+    const add = { volume: 'v', node: spare, pool: '' }
     const backup = world.disk.clone()
     await run('AddReplica', add)
     await wait(5_000)
 
-    faults.cutControl('n4')
+    faults.cutControl(spare)
     faults.restore(backup)
     await wait(8_000)
 
-    expect((await attempt('AddReplica', add))?.message).toContain('n4 has not reported')
+    expect((await attempt('AddReplica', add))?.message).toContain(`${spare} has not reported`)
   }))
 
 it('restarts a VM whose node stayed unreachable for a long time after a cluster restore', () =>

@@ -16,7 +16,9 @@ it('removes a diskless client that was added and removed again without its node 
     await run('DetachVolume', client)
     await wait(500)
     await run('StartDiskTask', { node: 'n4', disk: 'sdb', task: 'Wipe', periodMs: 120_000 })
-    await until(() => !hasClient())
+
+    // An attach is refused until the replicas have reported on the detach.
+    await until(() => !hasClient() && !state().volumes.get('v')!.status.writers)
     await attach()
     await run('DetachVolume', client)
     await wait(20_000)
