@@ -60,7 +60,10 @@ export async function startGuestSite(serverNames: readonly string[]): Promise<Gu
 /** Runs `cluster init` on the server `a`, with an answers file. More nodes would need DRBD. */
 export async function initCluster(site: GuestSite, cli?: string): Promise<void> {
   const server = site.server('a')
-  const answers = `{ servers: ["${server.url}"], pool-directory: /mnt/pool, emulation: true, transit-encryption: "off" }`
+
+  // The CLI of an earlier release has no such key, and does not encrypt.
+  const encryption = cli ? '' : ', transit-encryption: "off"'
+  const answers = `{ servers: ["${server.url}"], pool-directory: /mnt/pool, emulation: true${encryption} }`
   await writeFile(join(site.directory, 'cluster.yaml'), answers)
 
   async function useUserspaceDatapath(): Promise<void> {
