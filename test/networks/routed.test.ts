@@ -288,7 +288,7 @@ describe('traces', () => {
 
 describe('the addresses of BGP speakers', () => {
   const speakers = () => networks.present!(stored('public'), sight()).status.bgpSpeakers!
-  const addresses = () => speakers().map((speaker) => speaker.addresses.join())
+  const addresses = () => speakers().map((speaker) => speaker.addresses?.join() ?? '')
   const linkOf = (node: string) => [...presentSpecs('bgp', itemsOf(node)).values()][0]?.link
 
   function record(node: string, names: readonly string[], address = '10.77.0.9'): void {

@@ -27,7 +27,7 @@ export function Routing({ of: { spec, status } }: { readonly of: Network }): JSX
             caption="BGP speakers"
             columns={[
               ['Node', ({ node }) => node, 'name'],
-              ['Address', ({ addresses }) => addresses.join(', ')],
+              ['Address', ({ addresses = [] }) => addresses.join(', ')],
               ['Announcing', ({ announcing }) => (announcing ? 'yes' : 'no')],
               ['Sessions', ({ message }) => message || 'established'],
             ]}
