@@ -99,9 +99,15 @@ describe(`a cluster of release ${TOO_OLD.version}`, { timeout: 1_800_000 }, () =
 
   beforeAll(async () => {
     site = await startGuestSite(['a'])
-    await initCluster(site, cliOf(TOO_OLD.commit))
   })
   afterAll(() => site?.stop())
+
+  it('is set up by its own CLI', async () => {
+    const cli = cliOf(TOO_OLD.commit)
+    await initCluster(site, cli)
+
+    expect(await versions(cli)).toEqual([TOO_OLD.version, TOO_OLD.version])
+  })
 
   it.each(['cluster upgrade', 'node upgrade --all'])(
     'is refused by "%s" with the remedy, before any change',
