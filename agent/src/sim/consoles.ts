@@ -108,6 +108,6 @@ export function simulateConsoles(
       open.clear()
       newest = 0
     },
-    capture: async () => drawTestCard(),
+    capture: drawTestCard,
   }
 }

@@ -16,7 +16,7 @@ const [WIDTH, HEIGHT] = [720, 400]
 const TOP = 280
 
 /** The picture, in PNG. */
-export function drawTestCard(): Uint8Array {
+export function drawTestCard(): Promise<Uint8Array> {
   const pixels = Buffer.alloc(WIDTH * HEIGHT * 3)
   for (let y = 0; y < HEIGHT; y++) {
     for (let x = 0; x < WIDTH; x++) pixels.writeUIntBE(colourAt(x, y), (y * WIDTH + x) * 3, 3)

@@ -13,8 +13,8 @@ it('parses a PPM file with comments, and rejects a truncated file', () => {
   expect(readPpm(ppm('P5\n2 2\n255\n'))).toBeUndefined()
 })
 
-it('encodes a picture as a PNG with the same pixels', () => {
-  const png = Buffer.from(encodePng({ width: 2, height: 2, pixels }))
+it('encodes a picture as a PNG with the same pixels', async () => {
+  const png = Buffer.from(await encodePng({ width: 2, height: 2, pixels }))
   expect(isPng(png)).toBe(true)
   expect(isPng(pixels)).toBe(false)
   expect(decode(png, { checkCrc: true })).toMatchObject({

@@ -1,5 +1,6 @@
 /** Converts QEMU's PPM screenshots to PNG. */
-import { encode, hasPngSignature } from 'fast-png'
+
+const PNG_SIGNATURE = Buffer.from('89504e470d0a1a0a', 'hex')
 
 /** A picture: three bytes for each pixel, red, green and blue, row by row. */
 export interface Picture {
@@ -10,7 +11,7 @@ export interface Picture {
 
 /** Whether the file starts with the PNG signature. */
 export function isPng(file: Uint8Array): boolean {
-  return hasPngSignature(file)
+  return PNG_SIGNATURE.equals(file.subarray(0, PNG_SIGNATURE.length))
 }
 
 /** Decodes a binary PPM file as QEMU writes it; undefined if it is invalid or truncated. */
@@ -29,6 +30,8 @@ export function readPpm(file: Uint8Array): Picture | undefined {
 }
 
 /** Encodes a picture as an 8-bit RGB PNG. */
-export function encodePng({ height, pixels, width }: Picture): Uint8Array {
+export async function encodePng({ height, pixels, width }: Picture): Promise<Uint8Array> {
+  // The library costs several MiB once it is loaded, and most agents never need it.
+  const { encode } = await import('fast-png')
   return encode({ width, height, data: pixels, channels: 3, depth: 8 }, { zlib: { level: 6 } })
 }

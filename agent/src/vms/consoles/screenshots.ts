@@ -34,7 +34,7 @@ export function createScreenshotCapture(
       const options = { timeoutMs: TIMEOUT_MS, acceptExitCodes: [0, 1] }
       const { exitCode, stderr } = await runner.run({ file: 'virsh', args, ...options })
       if (exitCode !== 0) throw new KeelsonError('FAILED_PRECONDITION', explainVirshError(stderr))
-      return toPng(await readFile(file))
+      return await toPng(await readFile(file))
     } finally {
       await unlink(file).catch(() => undefined)
     }
@@ -55,13 +55,13 @@ export function createScreenshotCapture(
  * Converts a PPM screenshot to PNG, and returns a PNG unchanged. Throws for any other format, or if
  * the PNG is too large to send to the coordinator.
  */
-function toPng(file: Uint8Array): Uint8Array {
+async function toPng(file: Uint8Array): Promise<Uint8Array> {
   const decodedPpm = isPng(file) ? undefined : readPpm(file)
   if (!isPng(file) && !decodedPpm) {
     throw new KeelsonError('INTERNAL', 'libvirt wrote a screenshot that is neither PNG nor PPM')
   }
 
-  const png = decodedPpm ? encodePng(decodedPpm) : file
+  const png = decodedPpm ? await encodePng(decodedPpm) : file
   if (png.length <= MAX_BYTES) return png
 
   const size = formatSize(png.length)
