@@ -5695,7 +5695,7 @@ const BgpSpeakerShape: Shape = {
   node: '',
   announcing: false,
   message: '',
-  addresses: [''],
+  addresses: { maybe: [''] },
 }
 
 const ListNetworksResponseShape: Shape = {
