@@ -15,7 +15,7 @@ export function isReporting(state: StateView, { node, phase }: Replica): boolean
 export function isFresh(state: StateView, replica: Replica): boolean {
   // After a cluster restore, the report on record is as old as the backup.
   if (state.table('node').get(replica.node)?.awaitsReport) return false
-  return isReporting(state, replica) && replica.reportedEpoch === (replica.epoch ?? 0)
+  return isReporting(state, replica) && (replica.reportedEpoch ?? 0) === (replica.epoch ?? 0)
 }
 
 /** Whether a fresh report shows that the node's kernel has the configuration of this epoch. */

@@ -8,6 +8,7 @@ import {
   isDiskful,
   phaseOfVolume,
   type Replica,
+  setCondition,
   sourceOf,
   subjectName,
   type Volume,
@@ -26,10 +27,12 @@ import type { Draft, StateView } from '../../../state/index.ts'
 import { refuseStillDeleting, requireFound } from '../../common/lookup.ts'
 import { updateRecoveryOrder } from './all-outdated.ts'
 import { announceSafetyChanges } from './announce.ts'
+import { withoutConditions } from './conditions.ts'
 import { pruneFormerPeers } from './former-peers.ts'
 import { applySafetyRule } from './safety-rule.ts'
 import { findReplica, withStatus } from './status.ts'
 import { wouldHoldDeletion } from './unrecorded-writers.ts'
+import { WRITABLE, whyNotWritable } from './write-waits.ts'
 import { afterReboot } from './writer-stages.ts'
 
 /** Record access for operations on volumes. None advances on a volume that is being deleted. */
@@ -168,7 +171,7 @@ export function putVolume(draft: Draft, updated: Volume): void {
   const phase = phaseOfVolume(volume)
 
   // If all replicas are Outdated, a condition instructs one node to mark its data UpToDate.
-  const { conditions } = updateRecoveryOrder(draft, volume).status
+  const { conditions } = withWritableCondition(draft, updateRecoveryOrder(draft, volume)).status
   const relevantConditions = conditions.filter(({ type }) => {
     // A condition about a pending detach ends with that node's attachment.
     if (type.startsWith(DETACHING_FROM)) {
@@ -180,6 +183,17 @@ export function putVolume(draft: Draft, updated: Volume): void {
   })
 
   draft.put('volume', name, withStatus(volume, { phase, conditions: relevantConditions }))
+}
+
+/** Returns the same object if the condition that says why a writer waits is unchanged. */
+export function withWritableCondition({ stamp, state }: Draft, volume: Volume): Volume {
+  const obstacle = whyNotWritable(state, volume)
+  if (!obstacle) return withoutConditions(volume, (type) => type === WRITABLE)
+
+  const message = `${obstacle.problem}; ${obstacle.remedy}`
+  const condition = { type: WRITABLE, status: 'False', reason: 'Waiting', message } as const
+  const conditions = setCondition(volume.status.conditions, condition, stamp.now)
+  return conditions === volume.status.conditions ? volume : withStatus(volume, { conditions })
 }
 
 /** The attachment that outlasts dual-primary mode no longer expires. */

@@ -1,4 +1,5 @@
 /** Refreshes the status of volumes from node liveness and placement rules. */
+
 import {
   COMPLIANT,
   isDiskful,
@@ -13,7 +14,7 @@ import { isOnline } from '../../common/lookup.ts'
 import { isEvictableImageCache } from '../image-copy/index.ts'
 import { applySafetyRule } from '../replica/safety-rule.ts'
 import { withStatus } from '../replica/status.ts'
-import { putVolume } from '../replica/volume-record.ts'
+import { putVolume, withWritableCondition } from '../replica/volume-record.ts'
 import { markDeleting } from './volume.ts'
 
 /**
@@ -37,7 +38,7 @@ export function decideRefreshVolumes(
     const withPhases = withOfflineReplicasUnknown(state, volume)
 
     const reassessed = applySafetyRule(state, withPhases, draft.stamp.now)
-    const next = withComplianceCondition(draft, reassessed)
+    const next = withComplianceCondition(draft, withWritableCondition(draft, reassessed))
     if (next !== volume) putVolume(draft, next)
   }
 

@@ -1,4 +1,5 @@
 /** Derives a VM's conditions from the status that its engine (libvirt or KubeVirt) reports. */
+
 import type {
   Condition,
   EngineReport,
@@ -8,6 +9,9 @@ import type {
 import type { StateView, VmRecord } from '../../../state/index.ts'
 import { currentOffConfirmation } from '../../common/lookup.ts'
 import { whyCannotWrite } from '../../common/volume-outage.ts'
+import { replicasWithAllWrites } from '../../storage/replica/current-replicas.ts'
+import { whyNoneCurrent } from '../../storage/replica/proof.ts'
+import { findReplica } from '../../storage/replica/status.ts'
 import { failoverDelayMs } from './failover-delay.ts'
 import {
   hasStaleQuorumCondition,
@@ -66,8 +70,21 @@ const PAUSED_MESSAGE = /(^|: )paused /
 function nodeOfflineCondition(state: StateView, vm: VirtualMachine): DerivedCondition {
   const { node } = vm.status
   const isConfirmedOff = currentOffConfirmation(state.nodes.get(node)) !== undefined
-  const message = `${node} is offline${isConfirmedOff ? '' : failoverOutlook(state, vm)}`
+  const outlook = isConfirmedOff ? dataOutlook(state, vm) : failoverOutlook(state, vm)
+  const message = `${node} is offline${outlook}`
   return { type: 'Ready', status: 'Unknown', reason: 'NodeOffline', message }
+}
+
+/** Continues the message "NODE is offline" for a fenced node that has the VM's newest data. */
+function dataOutlook(state: StateView, { status }: VirtualMachine): string {
+  const { node } = status
+  const volume = status.disks
+    .flatMap((disk) => state.volumes.get(disk.volume) ?? [])
+    .find((one) => findReplica(one, node) && replicasWithAllWrites(state, one).length === 0)
+  if (!volume) return ''
+
+  const remedy = whyNoneCurrent(state, volume)?.remedy ?? `bring ${node} back`
+  return `, and no other node is known to have every write to volume ${volume.meta.name}; ${remedy}`
 }
 
 /** Continues the message "NODE is offline" with what the VM waits for. */

@@ -1,0 +1,75 @@
+/** Says why an attached node cannot write, in the volume's Writable condition. */
+import { isDiskful, type Replica, type Volume } from '@keelson/shared/model'
+import { type StateView, stayingReplicas } from '../../../state/index.ts'
+import { isOnline } from '../../common/lookup.ts'
+import { isConnected } from './connections.ts'
+import { inSyncWith, replicasWithAllWrites } from './current-replicas.ts'
+import { type Obstacle, whyNoneCurrent, whyNotCurrent } from './proof.ts'
+import { findSoleCopy } from './sole-copies.ts'
+import { findReplica } from './status.ts'
+import { activeWriters, findWriter } from './writers.ts'
+
+/** The type of the condition, which a volume has only while it is False. */
+export const WRITABLE = 'Writable'
+
+/** Undefined if every attached node writes, or only waits for a report that is on its way. */
+export function whyNotWritable(state: StateView, volume: Volume): Obstacle | undefined {
+  if (!volume.status.initialized) return undefined
+
+  return volume.status.attachments
+    ?.map(({ node }) => findReplica(volume, node))
+    .map((replica) => replica && whyWriterWaits(state, volume, replica))
+    .find(Boolean)
+}
+
+function whyWriterWaits(state: StateView, volume: Volume, replica: Replica): Obstacle | undefined {
+  const { node, replication } = replica
+  if (!isOnline(state, node)) {
+    return { problem: `${node} is offline`, remedy: `bring ${node} back, or use another node` }
+  }
+
+  const { isUnconfirmed, stage } = findWriter(volume, node) ?? {}
+  const isGranted = findSoleCopy(volume, node)?.stage === 'Alone'
+  const lacksQuorum = replication?.quorum === false && !isGranted
+  const lacksData = replication !== undefined && inSyncWith(state, volume, replica).length === 0
+  const awaitsProof = stage === 'Waiting' || (isUnconfirmed && replication?.role !== 'Primary')
+  if (!awaitsProof && !lacksQuorum && !lacksData) return undefined
+
+  const needsProof = awaitsProof || isUnconfirmed || lacksData
+  const noProof = needsProof ? whyUnproven(state, volume, replica) : undefined
+  if (noProof || (!lacksQuorum && !lacksData)) return noProof
+
+  return {
+    problem: `${node} reaches ${lacksData ? 'no replica' : 'too few replicas'} with every write`,
+    remedy: describeMissingPeers(state, volume, replica),
+  }
+}
+
+function whyUnproven(state: StateView, volume: Volume, replica: Replica): Obstacle | undefined {
+  const replaced = activeWriters(volume).find(({ stage }) => stage === 'Replaced')?.node
+  const silent = stayingReplicas(state, volume).find(
+    ({ node }) => node !== replaced && !isOnline(state, node),
+  )?.node
+
+  if (replaced !== undefined && silent !== undefined) {
+    return {
+      problem: `${replaced} may still write to the replica on ${silent}`,
+      remedy: `bring ${replaced} or ${silent} back, or discard their writes: keelson volume attach ${volume.meta.name} --node NODE --force`,
+    }
+  }
+
+  if (isDiskful(replica)) return whyNotCurrent(state, volume, replica)
+  return replicasWithAllWrites(state, volume).length > 0 ? undefined : whyNoneCurrent(state, volume)
+}
+
+function describeMissingPeers(state: StateView, volume: Volume, writer: Replica): string {
+  const missing = stayingReplicas(state, volume)
+    .map(({ node }) => node)
+    .filter((node) => node !== writer.node && !isConnected(writer, node))
+  if (missing.length === 0) return 'wait for the resync'
+
+  const offline = missing.filter((node) => !isOnline(state, node))
+  return offline.length > 0
+    ? `bring ${offline.join(' or ')} back`
+    : `restore its replication link to ${missing.join(' or ')}`
+}
