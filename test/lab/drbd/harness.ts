@@ -86,7 +86,9 @@ export async function openReplicationHost(
     },
     async beginWrite({ kernelDevice }, offsetBytes, text) {
       // Direct I/O, so that nothing retries a failed write, and no read precedes it.
-      const block = 'bs=4096 iflag=fullblock oflag=direct,seek_bytes conv=sync,notrunc status=none'
+      const block =
+        'bs=4096 iflag=fullblock oflag=direct,seek_bytes conv=sync,notrunc,fsync status=none'
+
       await shells.ok(`printf %s '${text}' | dd of=${kernelDevice} seek=${offsetBytes} ${block}`)
     },
     readDisk: (path, offsetBytes, lengthBytes) =>

@@ -10,7 +10,12 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import type { ResourceContext } from './context.ts'
 import { checkMetadata, makeMetadata } from './create-metadata.ts'
 import { backingBytes, dataBytes } from './metadata-size.ts'
-import { renderResource, withoutTwoPrimaries } from './render.ts'
+import {
+  hashResourceConfig,
+  renderResource,
+  withoutTwoPrimaries,
+  withQuorumSetting,
+} from './render.ts'
 import { configFixture } from './testing.ts'
 import { createDrbdTools } from './tools.ts'
 import { type ProfileKind, peerSlots, profileOf } from './versions.ts'
@@ -72,6 +77,26 @@ describe.each(KINDS)('drbd-utils with the $kind profile', ({ kind, profile, adm,
 
     expect((await plan(render(1, true), 'adjust')).join('\n')).toMatch(/--allow-two-primaries=yes/)
     expect(withoutTwoPrimaries(render(1, true))).toBe(render(1))
+  })
+  it("accept a number of copies, which a class's options cannot override", async () => {
+    const options = { 'options.quorum-minimum-redundancy': '1', 'disk.fencing': 'dont-care' }
+    const [key, value] = Object.entries(options)[kind === 'Full' ? 0 : 1]!
+
+    const renderWith = (change: { copies?: number }): string => {
+      const config = configFixture(1, {}, { ...change, options: { [key]: value } })
+      return renderResource(config, { profile, hostName: hostname(), twoPrimaries: false })
+    }
+
+    const [guarded, granted] = [renderWith({ copies: 2 }), renderWith({})]
+    expect((await plan(guarded, 'adjust')).join('\n')).toMatch(
+      kind === 'Full'
+        ? /--quorum=2 --quorum-minimum-redundancy=2/
+        : /--fencing=resource-and-stonith/,
+    )
+
+    // A grant changes nothing else.
+    expect(withQuorumSetting(guarded, 0, profile)).toBe(granted)
+    expect(hashResourceConfig(guarded, profile)).toBe(hashResourceConfig(granted, profile))
   })
   it.each([1, 64, 1000, 1024, 102_401, 3 * 1024 * 1024])(
     'leave exactly as much space for data as Keelson calculates, after creating metadata on a disk of %i MiB',

@@ -1,5 +1,7 @@
 /** Fails the pending and future I/O of a primary, so that its user can close the device. */
-import type { DrbdContext } from './context.ts'
+import { isLinked } from '@keelson/shared/model'
+import { adjustResource } from './adjust.ts'
+import type { DrbdContext, ResourceContext } from './context.ts'
 import type { ResourceRecord } from './records.ts'
 
 /**
@@ -16,8 +18,29 @@ export async function failIo(
     return
   }
 
-  // With its disk, `resume-io` would acknowledge the frozen writes, which are about to be lost.
+  // With its disk, `resume-io` would acknowledge further writes, which are about to be lost. A write
+  // that is already on the disk still completes, but the flush that would make it durable fails.
   await tools.setup(['detach', String(minor), '--force'], { signal })
   await tools.setup(['resource-options', name, '--on-no-data-accessible=io-error'], { signal })
   await tools.setup(['resume-io', String(minor)], { signal })
+}
+
+/**
+ * Recreates the lost connections of a demoted DRBD 9 node, as a restart would. Its failed writes
+ * are on its disk alone. On an old connection DRBD would drop their out-of-sync marks, unless
+ * another node has written since. On a new one it resyncs them.
+ */
+export async function renewLostConnections(resource: ResourceContext): Promise<void> {
+  const { config, context, kernel, signal } = resource
+  const lostPeers = kernel()?.peers.filter((peer) => !peer.isClient && !isLinked(peer)) ?? []
+  if (config.disk === undefined || lostPeers.length === 0) return
+
+  for (const { nodeId } of lostPeers) {
+    await context.tools.setup(['disconnect', config.name, String(nodeId), '--force=yes'], {
+      signal,
+    })
+    await context.tools.setup(['del-peer', config.name, String(nodeId)], { signal })
+  }
+
+  await adjustResource(context, config.name, signal)
 }

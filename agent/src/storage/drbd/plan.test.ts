@@ -512,3 +512,39 @@ describe('the order to mark Outdated data as UpToDate', () => {
     expect(planResourceStep(input)).toBe(undefined)
   })
 })
+
+describe('the quorum setting', () => {
+  const alone = kernel('Primary UpToDate; Connecting')
+  const frozen = { ...alone, suspended: ['quorum'], device: { ...alone.device!, quorum: false } }
+  const record = { ...RECORD, quorum: 2 }
+  const stepOf = (wanted: Wanted, change: Partial<ResourcePlanInput> = {}) =>
+    planResourceStep(situation(undefined, wanted, { kernel: frozen, record, ...change }))?.step
+
+  it('changes before anything else in the configuration', () => {
+    expect(stepOf({ primary: true, copies: 2 })).toBe(undefined)
+    expect(stepOf({ primary: true, peers: [] }, { configHash: 'another' })).toBe('setQuorum')
+  })
+
+  it('is not turned off under the frozen writes of a primary that must step down', () => {
+    expect(stepOf({})).toBe('demote')
+
+    const fenced = {
+      kernel: { ...alone, suspended: ['fencing'] },
+      profile: profileOf('8.4.11', '9.22.0'),
+    }
+
+    expect(stepOf({ discardChanges: true }, fenced)).toBe('demote')
+    expect(stepOf({}, fenced)).toBe('setQuorum')
+  })
+
+  it('is set again after a crash, and after a promotion by the agent is undone', () => {
+    const wanted = { primary: true, copies: 2 }
+    expect(stepOf(wanted, { record: { ...RECORD, quorum: undefined } })).toBe('setQuorum')
+    expect(stepOf(wanted, { record: { ...RECORD, isPreparing: true } })).toBe('endPreparation')
+  })
+
+  it('stays a majority for a desired state of 0.5.0', () => {
+    const change = { record: { ...RECORD, quorum: 'majority' as const } }
+    expect(stepOf({ primary: true, quorum: true }, change)).toBe(undefined)
+  })
+})

@@ -2,6 +2,7 @@
 import type { ResourceContext } from './context.ts'
 import { isAttached } from './create-metadata.ts'
 import { catchUp } from './kernel/index.ts'
+import { beginGenerationIfCheap, ensureGeneration } from './lost-generation.ts'
 import {
   isFrozenByFencing,
   QUORUM_OFF,
@@ -20,11 +21,19 @@ export async function setQuorum(resource: ResourceContext, setting: QuorumSettin
   const options = Object.entries(quorumOptions(setting, profile))
   const flags = options.map(([name, value]) => `--${name}=${value}`)
 
+  // An unknown setting means that an earlier attempt may have restored quorum, and stopped there.
+  const mayHaveLostQuorum =
+    resource.kernel()?.device?.quorum === false || resource.record().quorum === undefined
+
   // After a crash in this step, the kernel may have either setting.
   await resource.remember({ quorum: undefined })
 
   if (profile.kind === 'Full') {
+    const mayWriteAlone = setting === QUORUM_OFF && resource.kernel()?.role === 'Primary'
+    if (mayWriteAlone) await beginGenerationIfCheap(resource)
+
     await tools.setup(['resource-options', config.name, ...flags], { signal })
+    if (mayWriteAlone && mayHaveLostQuorum) await ensureGeneration(resource)
   } else if (isAttached(resource)) {
     // A detached disk gets its policy from the file when it is attached.
     await tools.setup(['disk-options', String(config.minor), ...flags], { signal })

@@ -6,7 +6,7 @@ import { adjustResource } from './adjust.ts'
 import { configureResource, takeDown } from './configure.ts'
 import { drbdadm, type ResourceContext, stepRetryKey } from './context.ts'
 import { makeMetadata } from './create-metadata.ts'
-import { failIo } from './force-demotion.ts'
+import { failIo, renewLostConnections } from './force-demotion.ts'
 import { confirmFirstSync, isUnwritten, resolveDispute } from './handshake.ts'
 import { requireClosed, rethrowWithHolders } from './in-use.ts'
 import { resendSkippedWrites, setSyncPaused, startOnlineVerify } from './peer-steps.ts'
@@ -175,6 +175,7 @@ async function demote(resource: ResourceContext): Promise<void> {
   }
 
   await resource.settle((kernel) => kernel?.role === 'Secondary')
+  if (isForced && context.profile.kind === 'Full') await renewLostConnections(resource)
 }
 
 /** Demotes this node and returns true, or returns false and stays Primary if the device is open. */

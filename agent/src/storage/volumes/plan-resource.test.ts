@@ -1,7 +1,7 @@
 import type { DesiredReplica, DesiredReplication, PeerState } from '@keelson/shared/model'
 import { describe, expect, it } from 'vitest'
 import type { ResourceState } from '../drbd/index.ts'
-import { withholdEpoch } from './epochs.ts'
+import { withholdConfigured, withholdEpoch } from './epochs.ts'
 import {
   desiredPool,
   desiredReplica,
@@ -391,3 +391,72 @@ it.each([
     ])
   },
 )
+
+describe("a replica's report of what the kernel has", () => {
+  const guarded = wanted({ replication: { ...replication, copies: 2 } })
+
+  it('repeats the copies and the verdict of the driver', () => {
+    const applied = planOne(guarded, view(resource({ copies: 2 }))).observed
+    expect(applied).toMatchObject({ configured: true, copies: 2 })
+
+    const pending = planOne(guarded, { ...view(resource()), isConfigured: () => false }).observed
+    expect(pending).toMatchObject({ configured: false, copies: 0 })
+  })
+
+  it('is not configured while a step for other copies is running', () => {
+    const { observed, step } = planOne(guarded, view(resource(), 'differs'))
+    const grant = planOne(wanted(), view(resource(), 'differs')).step
+
+    expect(withholdConfigured(observed, guarded, grant).configured).toBe(false)
+    expect(withholdConfigured(observed, guarded, step).configured).toBe(true)
+  })
+
+  it('is not configured by a stored state without copies, which 0.5.0 may have dropped', () => {
+    const pools = storageView({ p1: listed({ volumes: [made] }) })
+    const inputs = { replication: view(resource()), isUnconfirmed: true }
+    const { replicas } = planStorage(desiredState({ replicas: [wanted()] }), pools, able, inputs)
+
+    expect(replicas[0]!.observed.configured).toBe(false)
+  })
+
+  it('hides a promotion by the agent itself', () => {
+    const { observed } = planOne(guarded, view(resource({ role: 'Primary', isPreparing: true })))
+    expect(observed.replication?.role).toBe('Secondary')
+  })
+})
+
+describe('a new volume that needs two copies', () => {
+  const replica = wanted({ filesystem: 'ext4', replication: { ...replication, copies: 2 } })
+  const apart = resource({ peers: [peer({ connection: 'Connecting', disk: 'DUnknown' })] })
+
+  it('is formatted without quorum, but only beside its peers', () => {
+    const copiesFor = (state: ResourceState) => {
+      const { step } = planOne(replica, view(state, 'is not primary'))
+      return step?.type === 'EnsureResource' && step.resource.replication.copies
+    }
+
+    expect(copiesFor(resource({ peers: [peer({ disk: 'Inconsistent' })] }))).toBe(undefined)
+    expect(copiesFor(apart)).toBe(2)
+  })
+
+  it('reports no file system that a disconnected peer may lack', () => {
+    const { observed } = planOne(replica, view(apart), [made], new Map([['v1', 'ext4']]))
+    expect([observed.phase, observed.filesystem]).toEqual(['Pending', undefined])
+  })
+})
+
+describe('a retired replica', () => {
+  const retired = wanted({ replication: { ...replication, parked: true } })
+
+  it('is taken down although its data is gone, and reports its role until then', () => {
+    const { observed, step } = planOne(retired, view(resource({ role: 'Primary' }), 'is up'), [])
+    expect(step).toMatchObject({ type: 'EnsureResource', resource: { disk: undefined } })
+    expect(observed).toMatchObject({ phase: 'Failed', replication: { role: 'Primary' } })
+  })
+
+  it('is not created if it never existed', () => {
+    const { observed, step } = planOne({ ...retired, provisioned: false }, view(), [])
+    expect(step).toBeUndefined()
+    expect(observed).toMatchObject({ phase: 'Pending', replication: { role: 'Secondary' } })
+  })
+})

@@ -65,3 +65,22 @@ it.each(['Diskless', 'TieBreaker'])(
     )
   },
 )
+
+it('counts a retired replica as replaced, even while it is still Primary', () => {
+  const replication = { peers, parked: true }
+  const replica = {
+    volume: 'root',
+    volumeUid: 'a',
+    intent: 'Present',
+    role: 'Diskful',
+    drbdNodeId: 0,
+  }
+
+  const desired = { replicas: [{ ...replica, replication }] } as unknown as DesiredState
+  const observed = new Map([['a', { replication: { role: 'Primary' } } as ObservedReplica]])
+
+  expect(volumeAccessByName(desired, observed).get('root')).toMatchObject({
+    isUsable: false,
+    isReplaced: true,
+  })
+})

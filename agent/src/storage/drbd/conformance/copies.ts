@@ -54,6 +54,17 @@ export function describeCopies(current: () => ReplicaPair): void {
       expect(await readDisk(pair, 1, 2 * MIB)).toBe(TEXT)
     })
 
+    it('resyncs the writes of a grant if the peer was lost at the first write after a promotion', async () => {
+      const pair = await promotedPair(current())
+      const write = await freeze(pair, MIB)
+      setCopies(pair, 0, undefined)
+      await reconcileUntil(pair, 'granted', () => write.outcome === 'done')
+
+      await pair.h.setNetwork(true)
+      await reconcileUntil(pair, 'resynced', () => isHealthy(pair))
+      expect(await readDisk(pair, 1, MIB)).toBe(TEXT)
+    })
+
     it('is not configured while a writer goes on alone after its grant has ended too early', async () => {
       const pair = await startedPair(current())
       const write = await freeze(pair, MIB)
@@ -205,8 +216,14 @@ export function describeCopies(current: () => ReplicaPair): void {
 }
 
 /** The first node uses the volume, and both need two copies. */
-async function startedPair(pair: ReplicaPair): Promise<ReplicaPair> {
-  for (const node of [0, 1] as const) setCopies(pair, node, 2)
+async function promotedPair(pair: ReplicaPair): Promise<ReplicaPair> {
+  // The long timeout lets a write start before DRBD notices a partition.
+  const options = { ...pair.wanted[0].replication.options, 'net.ping-timeout': '20' }
+  for (const node of [0, 1] as const) {
+    setDesiredConfig(pair, node, {}, { options })
+    setCopies(pair, node, 2)
+  }
+
   setDesiredConfig(pair, 0, {}, { primary: true })
   await reconcileUntil(
     pair,
@@ -214,6 +231,14 @@ async function startedPair(pair: ReplicaPair): Promise<ReplicaPair> {
     () => isHealthy(pair) && stateOf(pair, 0).role === 'Primary',
   )
 
+  return pair
+}
+
+/** As `promotedPair`, after a first write. DRBD 9 holds that one back until the peer answers. */
+async function startedPair(pair: ReplicaPair): Promise<ReplicaPair> {
+  await promotedPair(pair)
+  const write = beginWrite(pair, 0, 0)
+  await reconcileUntil(pair, 'written', () => write.outcome === 'done')
   return pair
 }
 

@@ -80,6 +80,12 @@ async function perform(run: Run, step: string): Promise<void> {
   switch (verb) {
     case 'create':
       return create(run, Number(node), !step.endsWith('without quorum'))
+    case 'require':
+      return changeAll(configs, () => ({ copies: Number(node) }))
+    case 'drop':
+      return changeAll(configs, ({ peers }) => ({
+        peers: peers.filter((peer) => peer.node !== node),
+      }))
     case 'attach':
       return setDesired({ primary: true, ...(other === '--force' && { quorumOverride: 'once' }) })
     case 'detach':
@@ -119,6 +125,17 @@ async function perform(run: Run, step: string): Promise<void> {
       return
     default:
       throw new Error(`unknown step: ${step}`)
+  }
+}
+
+/** Changes the desired state of every node. */
+function changeAll(
+  configs: Run['configs'],
+  change: (replication: DesiredReplication) => Partial<DesiredReplication>,
+): void {
+  for (const [node, config] of configs) {
+    const { replication } = config
+    configs.set(node, { ...config, replication: { ...replication, ...change(replication) } })
   }
 }
 

@@ -16,6 +16,7 @@ import {
   type FakeReplicationNetworkOptions,
   type FakeReplicationNode,
 } from './index.ts'
+import { readMetadata } from './metadata.ts'
 
 const POOL: PoolConfig = { uid: 'p', name: 'p', kind: 'FILE_THIN', path: '/p', clusterId: 'c' }
 const NUL = '\0'
@@ -27,6 +28,8 @@ export interface TestNode extends ReplicationNode {
   contentOf(path: string): FakeContent
   /** Silently corrupts one block of a backing device. */
   damage(path: string, offsetBytes: number): void
+  /** Marks a backing device as Inconsistent, as the start of a resync does. */
+  invalidate(path: string): void
 }
 
 /** A test's nodes and their clock. */
@@ -96,6 +99,9 @@ async function createTestNode(
       return async () => kernel.setOpen(uid, false)
     },
     contentOf: (path) => volumes().get(uidOf(path))!.content,
+    invalidate(path) {
+      readMetadata(volumes().get(uidOf(path))!)!.state = 'Inconsistent'
+    },
     damage: (path, offsetBytes) =>
       writeFakeVolume(volumes().get(uidOf(path))!, offsetBytes, 'damaged'),
   }

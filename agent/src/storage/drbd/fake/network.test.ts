@@ -274,3 +274,99 @@ it("keeps a diskless primary's write marked if its only copy resyncs before the 
   const blocks = [0, 1].map((index) => hosts[index]!.contentOf(configs[index]!.disk!).get(0))
   expect(blocks).toEqual(['x', 'x'])
 })
+
+describe('a simulated volume that needs two copies', () => {
+  async function useTwoCopies(count: number, moduleVersion = '9.3.3'): Promise<Cluster> {
+    const net = await createTestNetwork(count, { moduleVersion, syncBytesPerSecond: 4096 })
+    const replication = { copies: 2, quorum: moduleVersion !== '8.4.11' }
+    const cluster = { ...net, configs: await configureVolume(net.hosts, { replication }) }
+    setPrimary(cluster, 0)
+    await pass(cluster, 3)
+    return cluster
+  }
+
+  const blocksAt = ({ configs, hosts }: Cluster, offset: number) =>
+    hosts.map((host, index) => host.contentOf(configs[index]!.disk!).get(offset))
+
+  /** Has n1 write 20 blocks that n2 misses, and starts their resync, which takes 20 s. */
+  async function beginResync(cluster: Cluster): Promise<void> {
+    const [first] = cluster.hosts as [TestNode]
+    cutOff(cluster, 'n2')
+    for (let block = 0; block < 20; block++) await first.write(stateOf(first)!, block * 4096, 'x')
+    cutOff(cluster, 'n2', true)
+    await pass(cluster, 1)
+  }
+
+  it('does not count a resyncing peer, and resumes when its resync ends', async () => {
+    const cluster = await useTwoCopies(3)
+    const [first] = cluster.hosts as [TestNode]
+    await beginResync(cluster)
+
+    cutOff(cluster, 'n3')
+    expect(stateOf(first)).toMatchObject({ quorum: false, suspended: ['quorum'] })
+    await pass(cluster, 25)
+    expect(stateOf(first)).toMatchObject({ quorum: true, suspended: [] })
+  })
+
+  it('never resyncs an Inconsistent disk from a peer of an older generation', async () => {
+    const cluster = await useTwoCopies(3)
+    const [first, second, third] = cluster.hosts as [TestNode, TestNode, TestNode]
+    cutOff(cluster, 'n3')
+    await first.write(stateOf(first)!, 0, 'new')
+    second.invalidate(cluster.configs[1]!.disk!)
+    first.kernel.powerOff()
+
+    cluster.network.setLink('n2', 'n3', true)
+    await cluster.clock.advance(10_000)
+    expect(stateOf(second)).toMatchObject({ disk: 'Inconsistent' })
+    expect(stateOf(third)!.peers[1]).toMatchObject({ replication: 'Established' })
+    expect(blocksAt(cluster, 0)).toEqual(['new', 'new', undefined])
+  })
+
+  it.each([
+    ['is undone by the new generation of its successor', 0, undefined],
+    ['survives on its disk alone if its successor begins no generation', 1, 'x'],
+  ])("a replaced writer's frozen write %s", async (_, twoPrimariesUntil, leftOver) => {
+    const cluster = await useTwoCopies(3)
+    const write = cluster.hosts[0]!.kernel.write('v', 4096, 'x').catch(() => 'failed')
+    cutOff(cluster, 'n1')
+
+    // The driver rewrites no block while dual-primary mode is requested.
+    change(cluster.configs, 1, { primary: true, twoPrimariesUntil })
+    await pass(cluster, 1)
+    cutOff(cluster, 'n1', true)
+    await pass(cluster, 10)
+
+    expect(await write).toBe('failed')
+    expect(cluster.hosts.map((host) => stateOf(host)!.disk)).toEqual(Array(3).fill('UpToDate'))
+    expect(blocksAt(cluster, 4096)).toEqual([leftOver, undefined, undefined])
+  })
+
+  it('on DRBD 8.4, writes on alone after an orderly stop of the peer, which is Outdated', async () => {
+    const cluster = await useTwoCopies(2, '8.4.11')
+    const [first, second] = cluster.hosts as [TestNode, TestNode]
+    change(cluster.configs, 1, { parked: true })
+    await pass(cluster, 1)
+    await first.write(stateOf(first)!, 0, 'alone')
+    expect(first.driver.isConfigured(cluster.configs[0]!)).toBe(false)
+
+    first.kernel.powerOff()
+    change(cluster.configs, 1, { parked: false })
+    await pass(cluster, 1)
+    expect(stateOf(second)!.disk).toBe('Outdated')
+  })
+
+  it('on DRBD 8.4, is Consistent after a reboot without its peer, and is promoted only with a grant', async () => {
+    const cluster = await useTwoCopies(2, '8.4.11')
+    const [first, second] = cluster.hosts as [TestNode, TestNode]
+    for (const { kernel } of [first, second]) kernel.powerOff()
+    first.kernel.powerOn()
+    await pass(cluster, 3)
+    expect(stateOf(first)).toMatchObject({ role: 'Secondary', disk: 'Consistent' })
+
+    const { copies: _, ...replication } = cluster.configs[0]!.replication
+    cluster.configs[0] = { ...cluster.configs[0]!, replication }
+    await pass(cluster, 1)
+    expect(stateOf(first)).toMatchObject({ role: 'Primary', disk: 'UpToDate' })
+  })
+})

@@ -74,7 +74,7 @@ export interface Member {
   isFrozen: boolean
   /** DRBD 8.4 with fencing shows complete data as Consistent, until it knows about the peer's. */
   isUnproven: boolean
-  /** Replicas that have connected since the resource came up. */
+  /** Replicas that have connected since the connections were created. */
   readonly met: Set<Member>
   /** A forced demotion has failed writes that are on this node's disk, in its present generation. */
   hasFailedWrites: boolean

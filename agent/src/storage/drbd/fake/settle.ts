@@ -257,7 +257,7 @@ function shakeHands(fabric: Fabric, group: ReplicaGroup, link: Link): void {
 
   agreeOnSize(link)
   resendFrozenWrites(group, link)
-  overlookFailedWrites(group, link)
+  overlookFailedWrites(link)
 
   if (runSyncHandshake(group, link, { isNewLink: true }) === 'refused') {
     for (const end of link.ends) end.standAlone.add(nodeOf(peerOf(link, end)))
@@ -272,17 +272,16 @@ function shakeHands(fabric: Fabric, group: ReplicaGroup, link: Link): void {
 }
 
 /**
- * Two nodes that reconnect without a restart, in the same data generation, drop their bitmaps. If
- * a new primary has not written yet, its predecessor's failed writes so stay on one disk.
+ * Two nodes that reconnect without a restart, in the same data generation, drop their bitmaps.
+ * Unless a new primary has written, a former primary's failed writes so stay on one disk.
  */
-function overlookFailedWrites(group: ReplicaGroup, link: Link): void {
+function overlookFailedWrites(link: Link): void {
   const former = link.ends.find(({ hasFailedWrites }) => hasFailedWrites)
   if (!former || !link.ends.every(isUpToDate)) return
 
   const peer = peerOf(link, former)
   const [own, other] = [attachedMetadataOf(former)!, attachedMetadataOf(peer)!]
-  const hasSuccessor = [peer, ...connectedTo(group, peer)].some(({ primary }) => primary)
-  if (!hasSuccessor || !former.met.has(peer) || compareGenerations(own, other) !== 'equal') return
+  if (!former.met.has(peer) || compareGenerations(own, other) !== 'equal') return
 
   own.dirt.delete(nodeOf(peer))
   other.dirt.delete(nodeOf(former))

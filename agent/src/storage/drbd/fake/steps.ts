@@ -379,7 +379,13 @@ function setPrimary(resource: FakeResourceContext, primary: boolean): boolean {
 
   // A normal demotion needs a closed device. So does a promotion while the device is still open
   // from before a forced demotion (`failsIo`), because that opener must not write again.
-  if (!primary && needsForcedDemotion(resource.situation)) failIo(resource, member)
+  if (!primary && needsForcedDemotion(resource.situation)) {
+    failIo(resource, member)
+
+    // The real driver recreates the lost connections.
+    member.met.clear()
+  }
+
   if (primary ? member.failsIo : member.primary) checkClosed(group, member)
 
   const others = [...reachableFrom(group, member)].filter((other) => other.primary)

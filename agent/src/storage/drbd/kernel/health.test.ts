@@ -148,9 +148,18 @@ describe('detection of stuck DRBD states', () => {
       { ...written, syncSuspended: ['dependency'] },
     ],
     ['out-of-sync blocks between two primaries', 'Primary', { ...written, role: 'Primary' }],
+    [
+      'a bitmap exchange with a primary',
+      'Secondary',
+      { replication: 'WFBitMapT', role: 'Primary' },
+    ],
     ['a stalled resync of two primaries', 'Primary', { ...copying, role: 'Primary' }],
   ])('reports a problem, but proposes no automatic repair, for %s', (_, role, peer) => {
     expect(remediesAfter(lasting(resource(peer, { device, role }), 60))).toEqual([undefined])
+  })
+  it('does not reconnect a frozen primary whose bitmap exchange never ends', () => {
+    const state = resource({ replication: 'WFBitMapS' }, { role: 'Primary', suspended: ['quorum'] })
+    expect(remediesAfter(lasting(state, 60))).toEqual([undefined, undefined])
   })
   it('reconnects to start a resync if the local primary has writes that its peer lacks', () => {
     const state = resource(written, { device, role: 'Primary' })
