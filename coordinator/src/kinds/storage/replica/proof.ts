@@ -1,8 +1,10 @@
 /** Explains why a volume has no replica that is known to be current, and what to do about it. */
+
 import { KeelsonError } from '@keelson/shared/errors'
 import type { Replica, Volume } from '@keelson/shared/model'
 import { type StateView, stayingReplicas } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
+import { isConnected } from './connections.ts'
 import { hasUsableData, nodesNewerThan, replicasWithAllWrites } from './current-replicas.ts'
 import { wasRemovedAfterBackup } from './former-peers.ts'
 import { findSoleCopy } from './sole-copies.ts'
@@ -54,8 +56,10 @@ export function whyNotCurrent(
   }
 
   if (isUsable(newer)) {
-    const remedy = `use ${newer}, or wait until ${replica.node} has reconnected to it and resynced`
-    return { problem, remedy }
+    const reconnect = `restore the replication link between ${newer} and ${replica.node}`
+    const isCurrent = replicasWithAllWrites(state, volume).some(({ node }) => node === newer)
+    const remedy = isConnected(replica, newer) ? 'wait for the resync' : reconnect
+    return { problem, remedy: isCurrent ? `use ${newer}, or ${remedy}` : remedy }
   }
 
   const command = `keelson volume attach ${name} --node ${replica.node} --force`

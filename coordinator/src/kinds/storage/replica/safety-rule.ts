@@ -15,6 +15,7 @@ import {
   endWriters,
   followAttachments,
   replaceLostWriters,
+  separateFrozenPrimaries,
 } from './writer-stages.ts'
 import { activeWriters, isReplaced } from './writers.ts'
 
@@ -26,6 +27,7 @@ const STEPS_AT_ONCE: readonly Step[] = [followAttachments, replaceLostWriters]
 const STEPS_ON_REPORTS: readonly Step[] = [
   endWriters,
   (_, volume) => dropIdleClients(volume),
+  separateFrozenPrimaries,
   confirmWriters,
   updateGrants,
   recordRedundancy,
@@ -63,13 +65,14 @@ function withEpochAfter(state: StateView, before: Volume, after: Volume): Volume
  * that was too weak a proof under one record must not become sufficient under the next.
  */
 function configurationOf(state: StateView, volume: Volume): readonly unknown[] {
-  const { copies, retiredNodes, soleCopies } = volume.status
+  const { copies, discardingNode, retiredNodes, soleCopies } = volume.status
+  const listed = soleCopies?.map(({ node, remote }) => `${node} ${remote}`)
   const members = connectedReplicas(state, volume).map(
     ({ node, role }) =>
       `${node} ${role} ${isReplaced(volume, node)} ${requiredCopies(state, volume, node)}`,
   )
 
-  return [members, copies, retiredNodes, soleCopies?.map(({ node, remote }) => `${node} ${remote}`)]
+  return [members, copies, discardingNode, retiredNodes, listed]
 }
 
 function isDiscardingContent(volume: Volume): boolean {

@@ -73,9 +73,16 @@ export function replaceLostWriters(state: StateView, original: Volume): Volume {
   for (const { node, stage } of original.status.writers ?? []) {
     if (stage !== 'Detaching' || isOnline(state, node)) continue
 
+    // The node has the stored configuration at best, so judge it by that.
+    const stored = state.volumes.get(volume.meta.name) ?? volume
+    const wasOutvoted = isOutvoted(state, stored, node)
     const isMember = (findReplica(volume, node)?.phase ?? 'Deleting') !== 'Deleting'
-    if (!isMember || isConfirmedOff(state, volume, node) || isOutvoted(state, volume, node)) {
-      volume = withWriter(volume, node, { node, stage: 'Replaced' })
+    if (wasOutvoted || !isMember || isConfirmedOff(state, volume, node)) {
+      volume = withWriter(volume, node, {
+        node,
+        stage: 'Replaced',
+        ...(wasOutvoted && { wasOutvoted }),
+      })
     }
   }
 
@@ -92,7 +99,7 @@ export function endWriters(state: StateView, original: Volume, now: number): Vol
     if (hasReleased(state, volume, writer)) {
       volume = withWriter(afterRelease(state, volume, writer, now), node, undefined)
     } else if (stage === 'Replaced' && isRefusedByEnough(state, volume, node)) {
-      volume = withWriter(volume, node, { node, stage: 'CutOff' })
+      volume = withWriter(volume, node, { ...writer, stage: 'CutOff' })
     }
   }
 
@@ -109,6 +116,27 @@ function hasReleased(state: StateView, volume: Volume, { node, stage }: Possible
 
 function isRefusedByEnough(state: StateView, volume: Volume, node: string): boolean {
   return lacksDisks(state, volume, node, (replica) => hasApplied(state, replica))
+}
+
+/**
+ * Two primaries of DRBD 8.4 that have lost each other are both frozen, and cannot reconnect or be
+ * demoted by force. Neither has completed a write since, so the detached one fails its pending I/O.
+ */
+export function separateFrozenPrimaries(state: StateView, volume: Volume): Volume {
+  const { discardingNode, soleCopies } = volume.status
+  const writers = activeWriters(volume)
+  const detached = writers.find(({ stage }) => stage === 'Detaching')
+  if (!detached || writers.length < 2 || soleCopies || discardingNode !== undefined) return volume
+
+  const isFrozen = ({ node }: PossibleWriter): boolean => {
+    const replica = findReplica(volume, node)
+    const { disk, suspended = [] } = replica?.replication ?? {}
+    return (
+      !!replica && isFresh(state, replica) && disk === 'UpToDate' && suspended.includes('fencing')
+    )
+  }
+
+  return writers.every(isFrozen) ? withStatus(volume, { discardingNode: detached.node }) : volume
 }
 
 /** Lets an attached node write once no other may, and it is proven to read current data. */

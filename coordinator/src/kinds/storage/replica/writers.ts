@@ -42,11 +42,11 @@ export function mayStillWrite(state: StateView, volume: Volume, node: string): b
  * failover. Its disks are safe only later, once the peers refuse it.
  */
 export function isOutvoted(state: StateView, volume: Volume, node: string): boolean {
-  if (!isNodeLost(state, volume, node) || !needsQuorum(state, volume)) return false
+  if (!isNodeLost(state, volume, node)) return false
+  if (isReplaced(volume, node)) return findWriter(volume, node)?.wasOutvoted === true
 
   const soleCopy = volume.status.soleCopies?.find((copy) => copy.node === node)
-  if (soleCopy && soleCopy.stage !== 'Guarded') return false
-  if (isReplaced(volume, node)) return true
+  if (!needsQuorum(state, volume) || (soleCopy && soleCopy.stage !== 'Guarded')) return false
 
   // A connection that is still in its handshake may give the node a disk at any time.
   const isOutOfReach = (replica: Replica): boolean =>

@@ -2,12 +2,14 @@
  * Detaches a volume that a VM has released, at once or as soon as that is safe. A condition marks
  * the pending detach, which tells the attachment apart from one that a user made.
  */
+
 import { DETACHING_FROM, setCondition } from '@keelson/shared/model'
 import { findConflict } from '../../../operations/index.ts'
 import { createDraft, type Draft, type StateView } from '../../../state/index.ts'
 import { assignmentRecordId } from '../../common/assignment.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
 import { isOnline } from '../../common/lookup.ts'
+import { mayHoldVm } from '../../vms/vm/possible-guests.ts'
 import { withStatus } from '../replica/status.ts'
 import { putVolume } from '../replica/volume-record.ts'
 import { cancelDetach, detachFrom } from './attach.ts'
@@ -72,7 +74,7 @@ export function decideFinishDetaches(
       if (!type.startsWith(DETACHING_FROM)) continue
 
       const node = type.slice(DETACHING_FROM.length)
-      const isUsed = [...state.nodeIndex.vmsOf(name)].some((vm) => isAssigned(state, vm, node))
+      const isUsed = [...state.nodeIndex.vmsOf(name)].some((vm) => mayHoldVm(state, vm, node))
       if (isUsed) cancelDetach(draft, name, node)
       else releaseVolume(draft, name, node, reason as ReleaseReason)
     }

@@ -1,4 +1,5 @@
 /** Records what an administrator gives up with `volume attach --force`. */
+
 import { isDiskful, type PossibleWriter, type Volume } from '@keelson/shared/model'
 import { type StateView, wantedCopies } from '../../../state/index.ts'
 import { confirmAllReplicas } from '../replica/all-outdated.ts'
@@ -8,6 +9,7 @@ import { dataReplicas } from '../replica/preconditions.ts'
 import { acceptAsCurrent, findSoleCopy } from '../replica/sole-copies.ts'
 import { findReplica, withStatus } from '../replica/status.ts'
 import { withoutUnrecordedWriter } from '../replica/unrecorded-writers.ts'
+import { isOutvoted } from '../replica/writers.ts'
 
 /** Dismisses the doubts that a cluster restore has raised about writers and replicas. */
 export function withoutRestoreDoubts(volume: Volume): Volume {
@@ -36,7 +38,13 @@ export function withForcedWriter(
 
   const replaced = (volume.status.writers ?? [])
     .filter((writer) => writer.node !== node && writer.stage !== 'Waiting')
-    .map((writer): PossibleWriter => ({ node: writer.node, stage: 'CutOff' }))
+    .map(
+      (writer): PossibleWriter => ({
+        node: writer.node,
+        stage: 'CutOff',
+        ...(isOutvoted(state, volume, writer.node) && { wasOutvoted: true }),
+      }),
+    )
 
   const hasQuorum = inSyncWith(state, volume, replica).length >= wantedCopies(state, volume)
   return withStatus(acceptAsCurrent(volume, replica, hasQuorum ? 'Guarded' : 'Alone', now), {

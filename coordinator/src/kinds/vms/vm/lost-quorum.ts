@@ -12,6 +12,7 @@ import { isOnline } from '../../common/lookup.ts'
 import { replicasWithAllWrites } from '../../storage/replica/current-replicas.ts'
 import { whyNoneCurrent } from '../../storage/replica/proof.ts'
 import { findSoleCopy } from '../../storage/replica/sole-copies.ts'
+import { whyNotWritable } from '../../storage/replica/write-waits.ts'
 import { LIBVIRT } from './libvirt.ts'
 import { runsOnAssignedNode } from './phase.ts'
 
@@ -60,7 +61,7 @@ export function whyWaitsForQuorum(state: StateView, vm: VirtualMachine): string 
     // Without another current replica, a restart gains nothing. The guest continues once quorum
     // returns, or its node is granted the sole copy.
     if (replicasWithAllWrites(state, volume).every(({ node }) => node === vm.status.node)) {
-      const obstacle = whyNoneCurrent(state, volume)
+      const obstacle = whyNotWritable(state, volume) ?? whyNoneCurrent(state, volume)
       return obstacle
         ? `${obstacle.problem}; ${obstacle.remedy}`
         : `no other replica is known to have every write; reconnect ${vm.status.node} to its peers`
