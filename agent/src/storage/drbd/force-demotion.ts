@@ -18,7 +18,7 @@ export async function failIo(
     return
   }
 
-  // With its disk, `resume-io` would acknowledge further writes, which are about to be lost. A write
+  // With its disk, `resume-io` would acknowledge further writes, which are about to be lost. One
   // that is already on the disk still completes, but the flush that would make it durable fails.
   await tools.setup(['detach', String(minor), '--force'], { signal })
   await tools.setup(['resource-options', name, '--on-no-data-accessible=io-error'], { signal })

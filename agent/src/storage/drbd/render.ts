@@ -36,7 +36,7 @@ const PLACEHOLDER_PEER: DesiredPeer = {
   role: 'Diskful',
 }
 
-/** A `fence-peer` handler from the host's own DRBD configuration could let a frozen primary go on. */
+/** A `fence-peer` handler from the host's DRBD configuration could let a frozen primary go on. */
 const KEEP_IO_FROZEN: readonly string[] = ['  handlers {', '    fence-peer "exit 1";', '  }']
 
 /** Renders one resource file. Throws INVALID_ARGUMENT for malformed or reserved options. */

@@ -47,7 +47,7 @@ function isConfigured(
   { drbdPort: port = 0, volume: name, volumeUid: uid }: DesiredReplica,
   replication: DesiredReplication,
 ): boolean {
-  // An agent of 0.5.0 stored this epoch without `copies`. Only a coordinator can say that it has none.
+  // An agent of 0.5.0 may have dropped `copies` from the stored state, so a coordinator must tell.
   if (context.isUnconfirmed && replication.copies === undefined) return false
 
   return context.replication?.isConfigured({ uid, name, port, replication }) ?? false

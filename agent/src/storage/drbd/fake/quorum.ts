@@ -56,8 +56,13 @@ function vote(group: ReplicaGroup, member: Member): void {
     return
   }
 
-  member.unenforcedIn = undefined
-  member.quorum = hasQuorum(member, connectedTo(group, member))
+  const peers = connectedTo(group, member)
+  member.quorum = hasQuorum(member, peers)
+
+  // DRBD votes only at a state change, so a tie that it has won lasts until the next one.
+  const hasTooFewDisks = [member, ...peers].filter(isUpToDate).length < copiesOf(member.setting)
+  const hasWonTie = member.quorum && member.volume && hasTooFewDisks
+  member.unenforcedIn = hasWonTie ? describeState(group, member) : undefined
 }
 
 /** The roles and disk states that a node knows. */

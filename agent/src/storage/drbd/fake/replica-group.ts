@@ -68,7 +68,7 @@ export interface Member {
   setting: QuorumSetting
   /** As enforced and reported: always true while quorum is turned off, and on DRBD 8.4. */
   quorum: boolean
-  /** The state in which a primary got a setting that it cannot meet. It keeps quorum in that state. */
+  /** The state in which the node has too few disks for its setting, and yet keeps quorum. */
   unenforcedIn: string | undefined
   /** DRBD 8.4 has suspended I/O at the loss of the peer. */
   isFrozen: boolean
@@ -76,7 +76,7 @@ export interface Member {
   isUnproven: boolean
   /** Replicas that have connected since the connections were created. */
   readonly met: Set<Member>
-  /** A forced demotion has failed writes that are on this node's disk, in its present generation. */
+  /** A forced demotion has failed writes that are on its disk, in its present generation. */
   hasFailedWrites: boolean
   /** The data generations that the node has seen superseded while it lacked its own data. */
   readonly superseded: Set<string>
