@@ -4,8 +4,7 @@
  *
  *   name            reads              writes
  *   node-liveness   nodes, presence    nodes (phase)
- *   volume-phase    nodes, volumes     volumes (replicas of offline nodes, condition Compliant),
- *                                      moves tiebreakers to make way for data replicas
+ *   volume-phase    nodes, volumes     volumes (replicas of offline nodes, condition Compliant)
  *   machine-state   nodes, VMs         VMs (phase, conditions), moves them off lost nodes
  *   failover        volumes, VMs       the same, for VMs without quorum
  *   hardware        profiles, inventory nodes (condition Conformant, allocatable), pools (Sound)

@@ -8,7 +8,6 @@ export type Intent =
   | 'remove-replica'
   /** Replace a lost replica. */
   | 'heal'
-  | 'add-tiebreaker'
   | 'resize'
   | 'rollback'
   | 'snapshot'
@@ -50,13 +49,12 @@ const DATA_OPERATIONS = ['resize', 'rollback', 'snapshot', 'verify'] as const
 /** An activity that refuses `heal` must end or drop the replica in its `onNodeLost`. */
 const TABLE = {
   // Volumes
-  moving: { refuses: [...REPLICA_CHANGES, ...DATA_OPERATIONS, 'add-tiebreaker'] },
+  moving: { refuses: [...REPLICA_CHANGES, ...DATA_OPERATIONS] },
   'moving-offline': { refuses: ['open'] },
   'migrating-storage': {
     refuses: [
       ...REPLICA_CHANGES,
       ...DATA_OPERATIONS,
-      'add-tiebreaker',
       'attach',
       'detach',
       'start-vm',
@@ -67,7 +65,7 @@ const TABLE = {
   'adding-replica': { refuses: [...REPLICA_CHANGES, 'rollback', 'verify'] },
   populating: { refuses: ['add-replica', 'move-replica', 'heal', 'rollback', 'verify'] },
   restoring: { refuses: [...REPLICA_CHANGES, ...DATA_OPERATIONS, 'update'] },
-  'rolling-back': { refuses: [...REPLICA_CHANGES, ...DATA_OPERATIONS, 'add-tiebreaker', 'attach'] },
+  'rolling-back': { refuses: [...REPLICA_CHANGES, ...DATA_OPERATIONS, 'attach'] },
   'excluding-guests': { refuses: ['start-vm'] },
   resizing: {
     refuses: ['add-replica', 'move-replica', 'rollback', 'snapshot', 'verify'],
@@ -78,7 +76,6 @@ const TABLE = {
       'add-replica',
       'move-replica',
       'remove-replica',
-      'add-tiebreaker',
       'resize',
       'rollback',
       'freeze',

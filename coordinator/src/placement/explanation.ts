@@ -19,7 +19,6 @@ import {
 } from './explain/index.ts'
 import type { Fleet, PlacementChoice } from './fleet/index.ts'
 import { compileVm, compileVolume } from './rules/index.ts'
-import { createTiebreakerChooser } from './tiebreaker.ts'
 import { demandOfVm, demandOfVolume, type FleetView, fleetView } from './view/index.ts'
 
 export interface ExplainOptions {
@@ -72,14 +71,7 @@ export function explainVolume(
     const currentPools = existing ? poolRowsOf(view, existing) : []
     const isPlaced = currentPools.length > 0
     const reportedPools = isPlaced ? currentPools : (bestPoolsNow ?? [])
-    const changeRemark = isPlaced ? compareWithBestPools(fleet, currentPools, bestPoolsNow) : ''
-    const tiebreakerRemark = existing
-      ? describeTiebreaker(existing)
-      : createTiebreakerChooser(view).choose(demand, volume.seed, nodesOf(fleet, reportedPools))
-          .remark
-
-    const hasPools = reportedPools.length > 0
-    const remark = [hasPools ? tiebreakerRemark : '', changeRemark].filter(Boolean).join('; ')
+    const remark = isPlaced ? compareWithBestPools(fleet, currentPools, bestPoolsNow) : ''
 
     const options = { explain: true, full }
     const report = volumeReport(view, fleet, volume, reportedPools, options, {
@@ -197,16 +189,6 @@ function candidateRows(
   const nodeRow = view.fleet.nodeRow(node)
   if (nodeRow < 0) throw new KeelsonError('NOT_FOUND', `node "${node}" does not exist`)
   return rowsOnNode(nodeRow)
-}
-
-/** Describes a volume's current tiebreaker for an explanation. */
-function describeTiebreaker({ status }: Volume): string {
-  const tiebreaker = status.replicas.find(({ role }) => role === 'TieBreaker')
-  return tiebreaker ? `tie-breaker on ${tiebreaker.node}` : ''
-}
-
-function nodesOf({ poolNode }: Fleet, pools: readonly number[]): number[] {
-  return pools.map((pool) => poolNode[pool]!)
 }
 
 /** The indexes of the pools that hold a volume's diskful replicas. Unknown pools are left out. */

@@ -203,7 +203,7 @@ function describeShortages(
   const { lossLabel } = fleet
 
   // `domains.of` maps each node to the index of its domain in `domains.list`.
-  const domains = createDomains(fleet, rules, lossLabel)
+  const domains = createDomains(fleet, lossLabel)
   const affectedIndexes = [...new Set(unprotected.map(({ node }) => domains.of[node]!))]
   return affectedIndexes.slice(0, MAX_REPORTED_DOMAINS).map((domainIndex) => {
     const domain = domains.list[domainIndex]!

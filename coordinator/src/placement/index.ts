@@ -54,7 +54,6 @@ export {
   whyMtuTooLarge,
   whyUnreachable,
 } from './rules/index.ts'
-export { betterTiebreaker, placeTiebreaker } from './tiebreaker.ts'
 export * from './types.ts'
 export {
   bridgeNamed,

@@ -26,7 +26,6 @@ import {
   fitNuma,
   type PlacedAffinitySubject,
 } from './rules/index.ts'
-import { createTiebreakerChooser } from './tiebreaker.ts'
 import type {
   PlacementSubject,
   PlaceOptions,
@@ -49,12 +48,12 @@ export interface VmToPlace {
  * result then has no places, and its report says why.
  */
 export function placeVolume(...args: Parameters<typeof findVolumePlaces>): VolumePlacement {
-  const { places, tieBreaker, buildReport } = findVolumePlaces(...args)
-  return { places, tieBreaker, report: buildReport() }
+  const { places, buildReport } = findVolumePlaces(...args)
+  return { places, report: buildReport() }
 }
 
 /**
- * Chooses the pools and the tiebreaker node for a volume; `places` is empty if it does not fit.
+ * Chooses the pools for a volume; `places` is empty if it does not fit.
  * Unlike `placeVolume`, this defers the report, which scans all pools. Call `buildReport` before
  * the state changes.
  */
@@ -75,18 +74,13 @@ export function findVolumePlaces(
   if (!chosenPools) {
     return {
       places: [],
-      tieBreaker: '',
       buildReport: () => volumeReport(view, fleet, volume, [], options),
     }
   }
 
-  const replicaNodes = chosenPools.map((pool) => fleet.poolNode[pool]!)
-  const tiebreaker = createTiebreakerChooser(view).choose(demand, volume.seed, replicaNodes)
-  const { remark } = tiebreaker
   return {
     places: chosenPools.map((pool) => poolLocationOf(fleet, pool)),
-    tieBreaker: tiebreaker.node,
-    buildReport: () => volumeReport(view, fleet, volume, chosenPools, options, { remark }),
+    buildReport: () => volumeReport(view, fleet, volume, chosenPools, options),
   }
 }
 
@@ -280,12 +274,11 @@ const UNPLACED = {
   standbyNode: '',
   reserved: undefined,
   volumes: [],
-  tiebreakers: [],
 } as const
 
 /**
  * Turns the scheduler's decision, which uses node and pool indexes, into a placement with names and
- * a report. Also chooses a tiebreaker for each new volume that needs one.
+ * a report.
  */
 export function decisionToPlacement(
   decision: VmPlacementDecision,
@@ -300,17 +293,6 @@ export function decisionToPlacement(
     }
   }
 
-  const tiebreakerChooser = createTiebreakerChooser(view)
-
-  // `demand` may have been narrowed to the replica nodes. Tiebreakers need other nodes, so use the
-  // original request (`asked`) if there is one.
-  const { newVolumes } = options.asked ?? demand
-  const tiebreakerChoices = choice.pools.map((poolIndexes, index) => {
-    const nodes = poolIndexes.map((pool) => fleet.poolNode[pool]!)
-    return tiebreakerChooser.choose(newVolumes[index]!, vm.request.seed, nodes)
-  })
-
-  const volumeRemarks = tiebreakerChoices.map(({ remark }) => remark)
   return {
     node: fleet.nodes[choice.node]!.name,
     standbyNode: choice.failoverNode < 0 ? '' : fleet.nodes[choice.failoverNode]!.name,
@@ -318,8 +300,7 @@ export function decisionToPlacement(
     volumes: choice.pools.map((poolIndexes) =>
       poolIndexes.map((pool) => poolLocationOf(fleet, pool)),
     ),
-    tiebreakers: tiebreakerChoices.map(({ node }) => node),
-    report: vmReport(view, fleet, vm, compute, choice, options, { ofVolumes: volumeRemarks }),
+    report: vmReport(view, fleet, vm, compute, choice, options),
   }
 }
 

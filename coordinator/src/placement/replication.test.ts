@@ -30,7 +30,7 @@ function place({ state }: PlacementFixture, replicas: number, seed: number) {
 describe('volume placement by the DRBD version of the nodes', () => {
   const cases: [nodes: string, replicas: number, allowed: string[], summary: string][] = [
     ['a:8 b:8 c:8', 2, ['a b', 'a c', 'b c'], ''],
-    ['a:9 b:9 c:9', 2, ['a b +c', 'a c +b', 'b c +a'], ''],
+    ['a:9 b:9 c:9', 2, ['a b', 'a c', 'b c'], ''],
     ['a:8 b:9 c:8', 2, ['a c'], ''],
     ['a:9 b:8 c:9 d:8', 2, ['a c', 'b d'], ''],
     ['a:8 b:8 c:8', 3, [], 'cannot be placed'],
@@ -42,13 +42,13 @@ describe('volume placement by the DRBD version of the nodes', () => {
     'with the nodes and versions %s, a volume with %i replicas gets one of the placements %j, or is rejected if none is listed %s',
     (hosts, replicas, allowed, summary) => {
       for (let seed = 0; seed < 8; seed++) {
-        const { places, report, tieBreaker } = place(sceneOf(hosts), replicas, seed)
+        const { places, report } = place(sceneOf(hosts), replicas, seed)
         const nodes = places.map(({ node }) => node).sort()
         if (allowed.length === 0) {
           expect(nodes).toEqual([])
           expect(report.summary).toContain(summary)
         } else {
-          expect(allowed).toContain([...nodes, tieBreaker && `+${tieBreaker}`].join(' ').trim())
+          expect(allowed).toContain(nodes.join(' '))
         }
       }
     },

@@ -1,5 +1,5 @@
 /** The options and result types of placement. */
-import type { HostReservation, PlacementReport, VirtualMachineDemand } from '@keelson/shared/model'
+import type { HostReservation, PlacementReport } from '@keelson/shared/model'
 
 /** A pool of a node. */
 export interface PoolLocation {
@@ -21,19 +21,12 @@ export interface PlaceOptions {
   readonly copyBytes?: number | undefined
   /** The sector size of the existing data and replicas. */
   readonly sectorBytes?: number | undefined
-  /**
-   * The original request, if the VM's demand is narrowed to nodes found earlier: tiebreakers go on
-   * other nodes.
-   */
-  readonly asked?: VirtualMachineDemand
 }
 
 /** Where a volume goes. */
 export interface VolumePlacement {
   /** The pool of each requested replica, in order; empty if the volume does not fit. */
   readonly places: readonly PoolLocation[]
-  /** The tiebreaker node for an even number of replicas; empty for none. The report says why. */
-  readonly tieBreaker: string
   readonly report: PlacementReport
 }
 
@@ -47,8 +40,6 @@ export interface VmPlacement {
   readonly reserved: HostReservation | undefined
   /** The replica pools of each new volume in the demand; empty if the VM does not fit. */
   readonly volumes: readonly (readonly PoolLocation[])[]
-  /** The tiebreaker node of each volume; empty for none. */
-  readonly tiebreakers: readonly string[]
   readonly report: PlacementReport
 }
 

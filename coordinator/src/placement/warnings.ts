@@ -124,8 +124,8 @@ function newlyBroken(
 ): string[] {
   // `list` has the domains with their VMs, and `of` maps a node to its index in `list`. Both fleets
   // have the same nodes, so an index means the same domain before and after.
-  const after = createDomains(fleet, rules, label)
-  const before = createDomains(view.fleet, rules, label)
+  const after = createDomains(fleet, label)
+  const before = createDomains(view.fleet, label)
   const vmDomain = after.of[node]!
   const checkPriority = (index: number) =>
     index === vmDomain ? Infinity : after.list[index]!.vms.length

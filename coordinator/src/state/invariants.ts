@@ -4,12 +4,7 @@
  */
 
 import type { Operation, Replica, Violation, Volume } from '@keelson/shared/model'
-import {
-  countedReplicas,
-  phaseOfVolume,
-  snapshotCopies,
-  snapshotPhase,
-} from '@keelson/shared/model'
+import { phaseOfVolume, snapshotCopies, snapshotPhase } from '@keelson/shared/model'
 import { reservedSpaceOf } from './advance-reservations.ts'
 import type { StateView } from './cluster-state.ts'
 import { snapshotPromise } from './copy-bytes.ts'
@@ -47,22 +42,6 @@ function replicasReferToPools(state: StateView, report: Report): void {
       if (replica.role === 'Diskful' && !state.pools.has(poolId(replica.node, replica.pool))) {
         report('replica-pool-exists', subject(volume), `pool ${replica.pool} of ${replica.node}`)
       }
-    }
-  }
-}
-
-/** A tiebreaker holds no data, and one is enough: only a move adds a second. */
-function tiebreakersOnlyVote(state: StateView, report: Report): void {
-  for (const volume of state.volumes.values()) {
-    const witnesses = countedReplicas(volume).filter(({ role }) => role === 'TieBreaker')
-    for (const { allocatedBytes, node, pool, sizeBytes } of witnesses) {
-      if (pool !== '' || sizeBytes + allocatedBytes > 0) {
-        report('tie-breaker-only-votes', subject(volume), `holds data on ${node}`)
-      }
-    }
-
-    if (witnesses.filter(({ phase }) => phase !== 'Deleting').length > 1) {
-      report('tie-breaker-alone', subject(volume), witnesses.map(({ node }) => node).join(', '))
     }
   }
 }
@@ -297,7 +276,6 @@ function namesMatchKeys(state: StateView, report: Report): void {
 const RULES: readonly Rule[] = [
   replicasAreOnDistinctNodes,
   replicasReferToPools,
-  tiebreakersOnlyVote,
   poolsReferToNodes,
   snapshotsReferToVolumes,
   volumesReferToClasses,

@@ -6,11 +6,6 @@ import { parkedNode, replicationProfileOf } from './replication.ts'
 /** A replicated write is never on fewer disks without a recorded sole copy. */
 export const MINIMUM_COPIES = 2
 
-/** Whether the votes are more than half of all. */
-export function isMajority(votes: number, total: number): boolean {
-  return votes * 2 > total
-}
-
 /** The disks that a write needs if there are this many data replicas. */
 export function copiesFor(replicaCount: number): number {
   return Math.max(MINIMUM_COPIES, Math.floor(replicaCount / 2) + 1)
@@ -84,17 +79,38 @@ export function needsQuorum(state: StateView, volume: Volume): boolean {
 }
 
 /** Whether the replicas that are Ready on other nodes could prove that they have every write. */
-export function keepsMajority(state: StateView, volume: Volume, lost: readonly string[]): boolean {
+export function canProveWritesWithout(
+  state: StateView,
+  volume: Volume,
+  lost: readonly string[],
+): boolean {
   const { retiredNodes = [], soleCopies = [] } = volume.status
   const isMissing = ({ node, phase }: Replica): boolean =>
     lost.includes(node) || phase !== 'Ready' || state.nodes.get(node)?.status.phase !== 'Online'
 
   const missing = stayingReplicas(state, volume).filter(isMissing)
+  return isProvableWithout(
+    { copies: recordedCopies(volume), retiredCount: retiredNodes.length, soleCopies },
+    missing.map(({ node }) => node),
+  )
+}
 
-  if (soleCopies.length === 0) return missing.length + retiredNodes.length < recordedCopies(volume)
+/** Where a volume's writes are. `N` identifies a node. */
+export interface WriteRecord<N> {
+  /** The disks that have each write, unless there is a sole copy. */
+  readonly copies: number
+  /** The replicas that have left, but may still have been among those disks. */
+  readonly retiredCount: number
+  readonly soleCopies: readonly { readonly node: N; readonly remote?: boolean }[]
+}
+
+/** Whether the other data replicas are sure to have every write without those on `missing`. */
+export function isProvableWithout<N>(record: WriteRecord<N>, missing: readonly N[]): boolean {
+  const { copies, retiredCount, soleCopies } = record
+  if (soleCopies.length === 0) return missing.length + retiredCount < copies
 
   // The writes of a remote writer can be on any one replica.
   return soleCopies.every(({ node, remote }) =>
-    remote ? missing.length === 0 : missing.every((replica) => replica.node !== node),
+    remote ? missing.length === 0 : !missing.includes(node),
   )
 }

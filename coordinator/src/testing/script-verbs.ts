@@ -195,7 +195,6 @@ const VERBS: Readonly<Record<string, Verb>> = {
         replicas: Number(flag('replicas') ?? 0),
         nodes: list(flag('nodes')),
         sourceSnapshot: '',
-        ...(has('no-tie-breaker') && { tieBreakerMode: 'Never' as const }),
         ...(flag('rather-apart-from') !== undefined && {
           rules: ratherApart(flag('rather-apart-from')!),
         }),

@@ -208,8 +208,7 @@ function showVm({ meta, spec, status }: VirtualMachine): string[] {
 function showReplica(replica: Replica): string {
   const { node, pool, phase, sizeBytes, message, drbdNodeId, drbdMinor, drbdPort } = replica
   const drbd = drbdNodeId !== undefined && `drbd ${drbdNodeId} minor ${drbdMinor} port ${drbdPort}`
-  const without = replica.role === 'Diskless' ? 'without data' : 'tie-breaker'
-  const place = isDiskful(replica) ? `${node}/${pool}` : `${node} ${without}`
+  const place = isDiskful(replica) ? `${node}/${pool}` : `${node} without data`
   const size = isDiskful(replica) && formatSize(sizeBytes)
   return words(`  ${place}`, phase, size, drbd, message && `"${message}"`)
 }
@@ -226,9 +225,7 @@ export function showDesired(state: StateView, node: string): string {
     ...desired.replicas.map((replica) => {
       const { volume, sizeBytes, intent, provisioned, sourceSnapshotUid, drbdMinor } = replica
       return words(
-        replica.role === 'TieBreaker'
-          ? `  vote of ${volume}`
-          : `  replica ${volume} ${formatSize(sizeBytes)}`,
+        `  replica ${volume} ${formatSize(sizeBytes)}`,
         intent,
         provisioned && 'provisioned',
         sourceSnapshotUid && `from ${snapshotName(sourceSnapshotUid)}`,

@@ -41,7 +41,6 @@ const INTENTS: Readonly<Record<Intent, string>> = {
   'move-replica': 'move',
   'remove-replica': 'replica removal',
   heal: 'healing',
-  'add-tiebreaker': 'a new tiebreaker',
   resize: 'resize',
   rollback: 'rollback',
   snapshot: 'snapshot',

@@ -26,7 +26,7 @@ declare module '../common/command.ts' {
 /**
  * The most report items per transaction. A replica writes at most 19 records: itself, its event, a
  * split brain event, two finished operations with an event each, and the generations of 12 other
- * nodes (seven replicas, one move target, tiebreakers and diskless clients). The reporting node's
+ * nodes (seven replicas, one move target and diskless clients). The reporting node's
  * generation is written once for all items. Each revoked off confirmation adds two records.
  */
 export const MAX_REPORT_ITEMS = 6

@@ -23,10 +23,7 @@ export interface VmDemandText {
 }
 
 /** Optional additions to a VM's report. */
-export interface VmReportExtras extends Pick<ReportFrame, 'also' | 'remark'> {
-  /** A remark to append to the summary of each new volume. */
-  readonly ofVolumes?: readonly string[]
-}
+export type VmReportExtras = Pick<ReportFrame, 'also' | 'remark'>
 
 /** Builds the report for a VM and its new volumes. `choice` is null if they do not fit. */
 export function vmReport(
@@ -36,7 +33,7 @@ export function vmReport(
   { memoryBytes, vcpus }: VmDemandText,
   choice: PlacementChoice | null,
   options: PlaceOptions,
-  { ofVolumes: volumeRemarks = [], ...extra }: VmReportExtras = {},
+  extra: VmReportExtras = {},
 ): PlacementReport {
   const evaluator = createNodeEvaluator(fleet, vm)
   const { contradictions, subject, volumes, warnings } = vm
@@ -49,11 +46,7 @@ export function vmReport(
       ? choice.pools[index]!
       : createChooser(fleet, volume.policy.weights).chooseVolume(volume.request, volume.seed)
 
-    const remark = choice ? volumeRemarks[index] : undefined
-    return volumeReport(view, fleet, volume, chosenPools ?? [], options, {
-      most: maxVerdicts,
-      remark,
-    })
+    return volumeReport(view, fleet, volume, chosenPools ?? [], options, { most: maxVerdicts })
   })
 
   // Shown if some nodes pass all checks but the VM is not placed: "2 of 5 nodes fit, but not …".

@@ -1,5 +1,5 @@
 /** Checks whether a placement would violate a failure-domain guarantee. */
-import { isMajority } from '../../state/index.ts'
+import { copiesFor } from '../../state/index.ts'
 import type { Fleet, PlacementChoice, VmRequest } from '../fleet/index.ts'
 import { domainName, formatColumnAmount } from './format.ts'
 
@@ -166,8 +166,7 @@ export function volumeBreach(
   const domains = fleet.domainsOf(label)
   for (const node of nodes) {
     const lostReplicas = nodes.filter((other) => domains[other] === domains[node]).length
-    // Losing exactly half is survivable: the tiebreaker, placed elsewhere, preserves quorum.
-    if (!isMajority(lostReplicas, nodes.length)) continue
+    if (lostReplicas < copiesFor(nodes.length)) continue
 
     const domain = domainNameOf(fleet, label, node)
     return `volume/${name} has ${lostReplicas} of its ${nodes.length} replicas in ${domain}`

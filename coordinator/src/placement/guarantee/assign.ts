@@ -248,7 +248,7 @@ function nodesWithAllData(
 ): number[] | undefined {
   const [nodesOfFirstVolume, ...nodesOfOtherVolumes] = volumes
     .flatMap((name) => fleet.volumes.get(name) ?? [])
-    .map((volume) => nodesWithData(fleet, volume, rules.votes(volume.name), lost))
+    .map((volume) => nodesWithData(fleet, volume, rules.copies(volume.name), lost))
 
   return nodesOfFirstVolume?.filter((node) =>
     nodesOfOtherVolumes.every((nodes) => nodes.includes(node)),

@@ -1,13 +1,12 @@
 /** Groups nodes and their workloads into the failure domains of a label. */
 import type { Fleet, PlacedVm, PlacedVolume } from '../fleet/index.ts'
-import type { PlacedRules } from './rules.ts'
 
 export interface Domain {
   /** The label's value, empty for nodes without it; the node's name if there is no label. */
   readonly value: string
   readonly nodes: readonly number[]
   readonly vms: readonly PlacedVm[]
-  /** The volumes with a replica or tiebreaker in this domain. */
+  /** The volumes with a replica in this domain. */
   readonly volumes: readonly PlacedVolume[]
 }
 
@@ -21,10 +20,10 @@ export interface Domains {
 
 /**
  * Groups the nodes into failure domains by the value of a label, and lists each domain's VMs and
- * the volumes with a replica or tiebreaker there. The empty label makes every node its own domain.
+ * the volumes with a replica there. The empty label makes every node its own domain.
  * Nodes without the label are assumed to fail together.
  */
-export function createDomains(fleet: Fleet, rules: PlacedRules, label: string): Domains {
+export function createDomains(fleet: Fleet, label: string): Domains {
   const valueByNode = fleet.nodes.map(({ labels, name }) =>
     label === '' ? name : (labels[label] ?? ''),
   )
@@ -53,26 +52,7 @@ export function createDomains(fleet: Fleet, rules: PlacedRules, label: string): 
     for (const pool of volume.pools) addVolume(volume, domainByNode[fleet.poolNode[pool]!]!)
   }
 
-  for (const [node, domain] of domainByNode.entries()) {
-    for (const volume of tiebreakerVolumesOn(fleet, rules, node)) addVolume(volume, domain)
-  }
-
   return { label, list, of: domainByNode }
-}
-
-/** The volumes that have a tiebreaker on the node. */
-export function tiebreakerVolumesOn(
-  fleet: Fleet,
-  rules: PlacedRules,
-  node: number,
-): PlacedVolume[] {
-  const volumes: PlacedVolume[] = []
-  for (const name of rules.votesOn(node)) {
-    const volume = fleet.volumes.get(name)
-    if (volume && rules.votes(name).tiebreakers.includes(node)) volumes.push(volume)
-  }
-
-  return volumes
 }
 
 /** Compares in natural order: "n2" sorts before "n10". */

@@ -1,10 +1,16 @@
 /** Test fixture: small readable clusters, and random ones that can be searched exhaustively. */
 import { type Amount, createFleet, type Fleet, MEMORY } from '../fleet/index.ts'
-import type { PlacedRules, ReplicaConstraints, VmRules, VolumeVotes } from './rules.ts'
+import {
+  IN_SYNC,
+  type PlacedRules,
+  type ReplicaConstraints,
+  type VmRules,
+  type VolumeCopies,
+} from './rules.ts'
 
 export type { VmRules }
 
-export type VolumeRules = ReplicaConstraints & VolumeVotes
+export type VolumeRules = ReplicaConstraints & VolumeCopies
 
 /** One GiB. */
 export const GIB = 2 ** 30
@@ -76,8 +82,7 @@ export function createTestRules({
       priority: 0,
       ...vms[name],
     }),
-    votes: (name) => ({ tiebreakers: [], stale: [], ...volumes[name] }),
+    copies: (name) => ({ ...IN_SYNC, ...volumes[name] }),
     replicaConstraints: (name) => ({ pools: undefined, spread: [], ...volumes[name] }),
-    votesOn: () => Object.keys(volumes),
   }
 }

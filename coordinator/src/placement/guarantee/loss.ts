@@ -15,7 +15,7 @@ export interface NodeSetLoss {
   readonly name: string
   readonly nodes: readonly number[]
   readonly vms: readonly PlacedVm[]
-  /** Volumes with a replica or tiebreaker on one of the nodes. */
+  /** Volumes with a replica on one of the nodes. */
   readonly volumes: readonly PlacedVolume[]
 }
 
@@ -114,19 +114,19 @@ function evaluateVolumes(
   for (const volume of volumes) {
     if (hasSingleReplica(volume)) continue
 
-    const votes = rules.votes(volume.name)
+    const copies = rules.copies(volume.name)
     const alreadyUnusable =
-      rules.offline && !evaluateVolumeSurvival(fleet, volume, votes, rules.offline).usable
+      rules.offline && !evaluateVolumeSurvival(fleet, volume, copies, rules.offline).usable
     if (alreadyUnusable) continue
 
-    const survival = evaluateVolumeSurvival(fleet, volume, votes, lost)
+    const survival = evaluateVolumeSurvival(fleet, volume, copies, lost)
     if (survival.usable) {
-      if (survival.replicas < volume.pools.length) reduced++
+      if (survival.replicas < survival.total) reduced++
     } else {
       breaks.push({
         subject: `volume/${volume.name}`,
         kind: 'Unavailable',
-        reason: describeVolumeLoss(volume, survival),
+        reason: describeVolumeLoss(survival),
       })
     }
   }
@@ -139,17 +139,19 @@ function hasSingleReplica({ pools }: PlacedVolume): boolean {
 }
 
 /** Explains why a volume is unusable after a loss. */
-export function describeVolumeLoss({ pools }: PlacedVolume, survival: VolumeSurvival): string {
-  const { allVotes, replicas, upToDate, votes } = survival
+export function describeVolumeLoss(survival: VolumeSurvival): string {
+  const { losesSoleCopy, replicas, total, upToDate } = survival
   if (replicas === 0) {
-    return pools.length === 1 ? 'its only replica is lost' : `all ${pools.length} replicas are lost`
+    return total === 1 ? 'its only replica is lost' : `all ${total} replicas are lost`
   }
 
   if (upToDate === 0) {
-    return `none of its ${pools.length} replicas would be both available and up to date`
+    return `none of its ${total} replicas would be both available and up to date`
   }
 
-  return `${votes} of ${allVotes} votes are left, so quorum is lost`
+  return losesSoleCopy
+    ? 'its newest writes may be only on the lost node'
+    : `with ${upToDate} of ${total} replicas left and up to date, its newest writes may be missing`
 }
 
 interface AffectedVms {
@@ -183,7 +185,7 @@ function classifyVms(
     const vmRules = rules.vm(vm.name)
     const volumes = vm.volumes.flatMap((name) => fleet.volumes.get(name) ?? [])
     const unusable = volumes.filter(
-      (volume) => !evaluateVolumeSurvival(fleet, volume, rules.votes(volume.name), lost).usable,
+      (volume) => !evaluateVolumeSurvival(fleet, volume, rules.copies(volume.name), lost).usable,
     )
 
     const exempt = vmRules.failoverMode === 'None' || vm.pinned
@@ -225,7 +227,7 @@ export function survivingDataNodes(
   if (placedVolumes.length === 0) return undefined
 
   const [nodesOfFirstVolume, ...nodesOfOtherVolumes] = placedVolumes.map((volume) =>
-    nodesWithData(fleet, volume, rules.votes(volume.name), lost),
+    nodesWithData(fleet, volume, rules.copies(volume.name), lost),
   )
 
   return nodesOfFirstVolume!.filter((node) =>

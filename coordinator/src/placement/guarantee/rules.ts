@@ -3,7 +3,6 @@
  * allowed nodes and pools. Masks and domains fit one capacity model (`Fleet`); one with more nodes
  * needs its own rules.
  */
-import type { QuorumMode } from '@keelson/shared/model'
 import type { DomainRule, FailoverMode, Locality } from '../fleet/index.ts'
 
 /** Where a VM may go when it has to leave its node. */
@@ -19,15 +18,31 @@ export interface VmRules {
   whyNot?(node: number): string | null
 }
 
-/** The quorum voters of a volume. */
-export interface VolumeVotes {
-  /** Node rows of its tiebreakers. */
-  readonly tiebreakers: readonly number[]
+/** A writer whose writes may be on too few disks. */
+export interface PlacedSoleCopy {
+  /** Its node's row; -1 if the node is unknown. */
+  readonly node: number
+  /** Whether its writes are on other nodes' disks. */
+  readonly remote: boolean
+  /** The VM that writes, if the volume's class makes a sole copy of any node that runs it. */
+  readonly vm?: string | undefined
+}
+
+/** Which of a volume's replicas have its writes. */
+export interface VolumeCopies {
   /** Pool rows of replicas that lack the newest data. */
   readonly stale: readonly number[]
-  /** Default: `Auto`. */
-  readonly quorumMode?: QuorumMode
+  /** Pool rows of replicas that only take up space, such as those that healing has replaced. */
+  readonly leaving: readonly number[]
+  /** The disks that have each write. Default: what the number of replicas calls for. */
+  readonly copies?: number
+  /** The replicas that have left, but may still have been among those disks. */
+  readonly retiredCount: number
+  readonly soleCopies: readonly PlacedSoleCopy[]
 }
+
+/** The copies of a volume whose replicas are all in sync. */
+export const IN_SYNC: VolumeCopies = { stale: [], leaving: [], retiredCount: 0, soleCopies: [] }
 
 /** Where replicas of a volume may be. */
 export interface ReplicaConstraints {
@@ -41,11 +56,9 @@ export interface PlacedRules {
   /** 1 for every node row that is offline; undefined if none is. */
   readonly offline: Uint8Array | undefined
   vm(name: string): VmRules
-  votes(name: string): VolumeVotes
-  /** Where a volume's replicas may be placed. More expensive to call than `votes`. */
+  copies(name: string): VolumeCopies
+  /** Where a volume's replicas may be placed. More expensive to call than `copies`. */
   replicaConstraints(name: string): ReplicaConstraints
-  /** Volume names that include every volume with a tiebreaker on the node. */
-  votesOn(node: number): Iterable<string>
 }
 
 const ROWS_BY_MASK = new WeakMap<Uint8Array, readonly number[]>()

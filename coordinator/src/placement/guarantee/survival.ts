@@ -1,56 +1,65 @@
-/** Computes the data, quorum votes and replicas that a volume keeps when nodes are lost. */
-import { copiesFor } from '../../state/index.ts'
+/** Computes the replicas that a volume keeps when nodes are lost, and whether they suffice. */
+import { copiesFor, isProvableWithout } from '../../state/index.ts'
 import type { Fleet, PlacedVolume } from '../fleet/index.ts'
-import type { VolumeVotes } from './rules.ts'
+import type { VolumeCopies } from './rules.ts'
 
 /** The state of a volume after a loss of nodes. */
 export interface VolumeSurvival {
-  /** Diskful replicas on the surviving nodes. */
+  /** Data replicas before the loss, without those that are leaving. */
+  readonly total: number
+  /** Those of them on the surviving nodes. */
   readonly replicas: number
   /** Surviving replicas that are up to date. */
   readonly upToDate: number
-  readonly votes: number
-  readonly allVotes: number
-  /**
-   * Whether the volume has an up-to-date replica and, if quorum is enabled, a majority of votes.
-   */
+  /** Whether the node of a sole copy is lost. */
+  readonly losesSoleCopy: boolean
+  /** Whether the surviving replicas are known to have every write. */
   readonly usable: boolean
 }
 
-/** Counts a volume's surviving replicas and votes. `lost` has 1 for every lost node row. */
+/** Counts a volume's surviving replicas. `lost` has 1 for every lost node row. */
 export function evaluateVolumeSurvival(
   { poolNode }: Fleet,
   volume: PlacedVolume,
-  { stale, tiebreakers }: VolumeVotes,
+  { copies, leaving, retiredCount, soleCopies, stale }: VolumeCopies,
   lost: Uint8Array,
 ): VolumeSurvival {
+  const missingNodes: number[] = []
+  let total = 0
   let replicas = 0
-  let upToDate = 0
   for (const pool of volume.pools) {
-    if (lost[poolNode[pool]!] === 1) continue
+    if (leaving.includes(pool)) continue
 
-    replicas++
-    if (!stale.includes(pool)) upToDate++
+    const node = poolNode[pool]!
+    total++
+    if (lost[node] !== 1) replicas++
+    if (lost[node] === 1 || stale.includes(pool)) missingNodes.push(node)
   }
 
-  let votes = replicas
-  for (const node of tiebreakers) {
-    if (lost[node] !== 1) votes++
-  }
+  // A diskless writer that survives knows which replicas have its writes.
+  const keepsRemoteWriter =
+    soleCopies.length > 0 && soleCopies.every(({ node, remote }) => remote && lost[node] === 0)
 
-  const allVotes = volume.pools.length + tiebreakers.length
-  const quorumSatisfied = volume.pools.length - replicas < copiesFor(volume.pools.length)
-  return { replicas, upToDate, votes, allVotes, usable: upToDate > 0 && quorumSatisfied }
+  const record = { copies: copies ?? copiesFor(total), retiredCount, soleCopies }
+  const upToDate = total - missingNodes.length
+  return {
+    total,
+    replicas,
+    upToDate,
+    losesSoleCopy: soleCopies.some(({ node, remote }) => !remote && lost[node] === 1),
+    usable: upToDate > 0 && (keepsRemoteWriter || isProvableWithout(record, missingNodes)),
+  }
 }
 
 /** Rows of the surviving nodes that have an up-to-date replica of a volume. */
 export function nodesWithData(
   { poolNode }: Fleet,
   { pools }: PlacedVolume,
-  { stale }: VolumeVotes,
+  { leaving, stale }: VolumeCopies,
   lost: Uint8Array,
 ): number[] {
   return pools
-    .filter((pool) => lost[poolNode[pool]!] !== 1 && !stale.includes(pool))
+    .filter((pool) => lost[poolNode[pool]!] !== 1)
+    .filter((pool) => !stale.includes(pool) && !leaving.includes(pool))
     .map((pool) => poolNode[pool]!)
 }

@@ -11,7 +11,7 @@ import {
   putVm,
   putVolume,
 } from './fixture.ts'
-import type { PlacedRules } from './rules.ts'
+import { IN_SYNC, type PlacedRules, type VolumeCopies } from './rules.ts'
 import { evaluateVolumeSurvival } from './survival.ts'
 import { verifyLoss } from './verify.ts'
 
@@ -90,39 +90,18 @@ describe('verifying that a cluster survives the loss of any rack', () => {
     expect(told(fleet)[0]).toContain('proven, the remaining nodes have too little memory')
   })
 
-  it.each([
-    ['Off', ['n1', 'n2', 'n3'], true],
-    ['Auto', ['n1', 'n3'], true],
-    ['Majority', ['n1', 'n3'], false],
-  ] as const)(
-    'uses the quorum mode %s to decide whether a volume stays usable',
-    (quorumMode, nodes, holds) => {
-      const fleet = createTestFleet(FOUR)
-      putVolume(fleet, 'data', 10, [...nodes])
-      const rules = createTestRules({ volumes: { data: { quorumMode } } })
-
-      expect(verifyLoss(fleet, rules, 'rack').checks[0]!.holds).toBe(holds)
-    },
-  )
-
-  it('fails if a volume would keep its data but lose quorum', () => {
+  it('fails if the lost rack may have the only copies of a write', () => {
     const fleet = createTestFleet(FOUR)
     putVolume(fleet, 'two', 10, ['n1', 'n3'])
     putVolume(fleet, 'near', 10, ['n1', 'n2', 'n3'])
     putVolume(fleet, 'single', 10, ['n1'])
 
-    const tiebreaker = createTestRules({ volumes: { two: { tiebreakers: [fleet.nodeRow('n2')] } } })
-    const [a, b] = verifyLoss(fleet, tiebreaker, 'rack').checks
+    const [a, b] = verifyLoss(fleet, createTestRules(), 'rack').checks
     expect(a!.breaks).toEqual([
-      {
-        subject: 'volume/two',
-        kind: 'Unavailable',
-        reason: '1 of 3 votes are left, so quorum is lost',
-      },
       {
         subject: 'volume/near',
         kind: 'Unavailable',
-        reason: '1 of 3 votes are left, so quorum is lost',
+        reason: 'with 1 of 3 replicas left and up to date, its newest writes may be missing',
       },
     ])
     expect(b!.summary).toBe('rack=b: 2 volumes keep data and quorum with fewer replicas')
@@ -216,37 +195,35 @@ describe('verifying several failure scenarios', () => {
 })
 
 describe('a volume after a loss of nodes', () => {
-  const cases: [name: string, replicas: string, witness: string, lost: string, usable: boolean][] =
-    [
-      ['is unusable without its only replica', 'n1', '', 'n1', false],
-      ['survives losing one of two replicas', 'n1 n2', '', 'n1', true],
-      ['survives losing one of two replicas, with a tiebreaker', 'n1 n2', 'n3', 'n1', true],
-      ['is unusable without one of two replicas and the tiebreaker', 'n1 n2', 'n3', 'n1 n3', false],
-      ['survives losing only the tiebreaker', 'n1 n2', 'n3', 'n3', true],
-      ['survives losing one of three replicas', 'n1 n2 n3', '', 'n1', true],
-      ['is unusable without two of three replicas', 'n1 n2 n3', '', 'n1 n2', false],
-      ['is unusable without two of four replicas', 'n1 n2 n3 n4', '', 'n1 n2', false],
-      [
-        'survives losing two of four replicas, with a tiebreaker',
-        'n1 n2 n3 n4',
-        'n5',
-        'n1 n2',
-        true,
-      ],
-    ]
+  // The node nX has the node row and pool row X.
+  const soleCopy = (node: number, remote = false) => ({ soleCopies: [{ node, remote }] })
+  const cases: [name: string, nodes: string, lost: string, Partial<VolumeCopies>, boolean][] = [
+    ['is unusable without its only replica', 'n0', 'n0', {}, false],
+    ['survives losing one of two replicas', 'n0 n1', 'n0', {}, true],
+    ['survives losing one of three replicas', 'n0 n1 n2', 'n0', {}, true],
+    ['is unusable without two of three replicas', 'n0 n1 n2', 'n0 n1', {}, false],
+    ['survives losing two of four replicas', 'n0 n1 n2 n3', 'n0 n1', {}, true],
+    ['goes by the recorded number of disks', 'n0 n1 n2 n3', 'n0 n1', { copies: 2 }, false],
+    ['counts a stale replica as missing', 'n0 n1 n2', 'n0', { stale: [1] }, false],
+    ['ignores a replaced replica', 'n0 n1 n2 n3', 'n0 n1', { leaving: [0], copies: 2 }, true],
+    ['finds no data in a replaced replica', 'n0 n1', 'n1', { leaving: [0] }, false],
+    ['counts a retired replica as missing', 'n0 n1 n2', 'n0', { retiredCount: 1 }, false],
+    ['is unusable without its sole copy', 'n0 n1 n2', 'n0', soleCopy(0), false],
+    ['needs nothing but its sole copy', 'n0 n1 n2', 'n1 n2', soleCopy(0), true],
+    ['survives losing a diskless writer', 'n0 n1', 'n4', soleCopy(4, true), true],
+    ['survives losing a replica of a diskless writer', 'n0 n1', 'n0', soleCopy(4, true), true],
+    ['needs all replicas without that writer', 'n0 n1 n2', 'n0 n4', soleCopy(4, true), false],
+    ['needs all replicas if the writer is unknown', 'n0 n1 n2', 'n0', soleCopy(-1, true), false],
+  ]
 
-  it.each(cases)('%s', (_name, replicas, tiebreaker, lost, usable) => {
-    const rows = ['n1', 'n2', 'n3', 'n4', 'n5']
+  it.each(cases)('%s', (_name, nodes, lost, facts, usable) => {
+    const rows = ['n0', 'n1', 'n2', 'n3', 'n4']
     const fleet = createTestFleet(rows.map((name): NodeLine => [name, 16, name]))
-    putVolume(fleet, 'v', 1, replicas.split(' '))
+    putVolume(fleet, 'v', 1, nodes.split(' '))
 
-    const votes = {
-      stale: [],
-      tiebreakers: rows.flatMap((row, i) => (row === tiebreaker ? [i] : [])),
-    }
-
+    const copies = { ...IN_SYNC, ...facts }
     const mask = Uint8Array.from(rows, (row) => Number(lost.split(' ').includes(row)))
-    expect(evaluateVolumeSurvival(fleet, fleet.volumes.get('v')!, votes, mask).usable).toBe(usable)
+    expect(evaluateVolumeSurvival(fleet, fleet.volumes.get('v')!, copies, mask).usable).toBe(usable)
   })
 })
 

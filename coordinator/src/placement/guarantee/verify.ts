@@ -41,7 +41,7 @@ export function verifyLoss(
   losses = 1,
   { mostSets, share: budgetShare = 1 }: VerifyOptions = {},
 ): LossProof {
-  const domains = createDomains(fleet, rules, lossLabel)
+  const domains = createDomains(fleet, lossLabel)
   const { list: allDomains } = domains
   const domainsPerSet = Math.min(losses, allDomains.length)
   const maxSets = mostSets ?? affordableSets(domains, domainsPerSet, budgetShare)

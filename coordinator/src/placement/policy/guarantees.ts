@@ -3,6 +3,7 @@
  */
 import type { Guarantee, GuaranteeMode, ReplicaRule } from '@keelson/shared/model'
 import type { StateView } from '../../state/index.ts'
+import { copiesFor } from '../../state/index.ts'
 import { type EffectivePolicy, effectivePolicy } from './effective.ts'
 
 type Guarantees = Pick<EffectivePolicy, 'guarantees'>
@@ -43,14 +44,11 @@ export function enforcedForVms(state: StateView): string[] {
 }
 
 /**
- * Maximum replicas in one failure domain, so that the volume keeps its data and quorum when that
- * domain is lost, with or without a tiebreaker.
+ * Maximum replicas in one failure domain: fewer than a write needs, so that each write is also in
+ * another domain.
  */
 export function maxReplicasPerDomain(replicas: number): number {
-  const largestMinority = Math.floor((replicas - 1) / 2)
-
-  // For one or two replicas that is 0, which would forbid every placement.
-  return Math.max(1, largestMinority)
+  return copiesFor(replicas) - 1
 }
 
 /**

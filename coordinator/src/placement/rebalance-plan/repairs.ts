@@ -74,13 +74,7 @@ function createRepairer(view: FleetView, fleet: Fleet, participating: Uint8Array
         .filter((pool) => pool !== fromPool)
         .map((pool) => poolNode[pool]!)
 
-      const { tiebreakers } = rules.votes(meta.name)
-      const toPool = finder.find(
-        volume,
-        rules.replicaConstraints(meta.name),
-        otherReplicaNodes,
-        tiebreakers,
-      )
+      const toPool = finder.find(volume, rules.replicaConstraints(meta.name), otherReplicaNodes)
 
       const hasTarget = toPool >= 0 && isOnParticipatingNode(toPool)
       if (!hasTarget) continue

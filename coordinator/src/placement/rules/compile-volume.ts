@@ -220,7 +220,6 @@ export function withClass(view: FleetView, demand: VolumeDemand): ResolvedVolume
       ...rulesFromGuarantees,
     ],
     ...(replication && { replication }),
-    ...(replication?.tieBreakerMode === 'Never' && { tieBreakerMode: 'Never' as const }),
   }
 }
 

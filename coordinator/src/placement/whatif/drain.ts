@@ -201,8 +201,8 @@ function findTargetPool(
   volume: PlacedVolume,
   sourcePool: number,
 ): number {
-  const votes = rules.votes(volume.name)
-  const hasReadableCopy = nodesWithData(fleet, volume, votes, down).length > 0
+  const copies = rules.copies(volume.name)
+  const hasReadableCopy = nodesWithData(fleet, volume, copies, down).length > 0
   if (volume.pinned || !hasReadableCopy) return -1
 
   const otherReplicaNodes = volume.pools
@@ -210,7 +210,7 @@ function findTargetPool(
     .map((pool) => fleet.poolNode[pool]!)
 
   const constraints = rules.replicaConstraints(volume.name)
-  return finder.find(volume, constraints, otherReplicaNodes, votes.tiebreakers)
+  return finder.find(volume, constraints, otherReplicaNodes)
 }
 
 /** Records the move of a replica between two pools in `effects`, and returns the move's number. */

@@ -164,7 +164,7 @@ export type NodeLine = readonly [name: string, rack: string, memoryGib: number, 
 
 /** The workloads in `createTestState`. */
 export interface TestWorkloads {
-  /** Replica nodes by volume name; a node in brackets is a tiebreaker. */
+  /** Replica nodes by volume name. */
   readonly volumes?: Readonly<Record<string, readonly string[]>>
   /** Node, memory in GiB, volumes and failover node, by VM name. */
   readonly vms?: Readonly<
@@ -256,12 +256,11 @@ function poolOf(node: string): StoragePool {
 function volumeOf(name: string, nodes: readonly string[]): Volume {
   const sizeBytes = 10 * 2 ** 30
   const replicas = nodes.map((node) => {
-    const tiebreaker = node.startsWith('(')
     return {
-      node: node.replace(/[()]/g, ''),
-      pool: tiebreaker ? '' : 'p',
+      node,
+      pool: 'p',
       phase: 'Ready' as const,
-      role: tiebreaker ? ('TieBreaker' as const) : ('Diskful' as const),
+      role: 'Diskful' as const,
       message: '',
       devicePath: '',
       kernelDevice: '',
@@ -271,14 +270,13 @@ function volumeOf(name: string, nodes: readonly string[]): Volume {
     }
   })
 
-  const diskful = replicas.filter(({ role }) => role === 'Diskful').length
   return {
     meta: metaOf(name),
     spec: {
       sizeBytes,
       storageClass: '',
       pool: '',
-      replicas: diskful,
+      replicas: nodes.length,
       nodes: [],
       sourceSnapshot: '',
     },

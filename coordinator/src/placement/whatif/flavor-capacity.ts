@@ -24,6 +24,7 @@ import {
   type VmRequest,
 } from '../fleet/index.ts'
 import { assignFailoverNodes, compareNatural, domainName } from '../guarantee/index.ts'
+import { maxReplicasPerDomain } from '../policy/index.ts'
 import type { FleetView } from '../view/index.ts'
 import { compileFlavor, placedRules } from './model-from-state.ts'
 
@@ -197,9 +198,7 @@ function countWithLoss(
 
   const domains = fleet.domainsOf(label)
   const volumes = request.volumes.map((volume) => {
-    // To keep quorum, no domain may hold more than half of the replicas. Exactly half is safe,
-    // because an even replica count has a tiebreaker in another domain.
-    const maximumPerDomain = Math.floor(volume.replicas / 2)
+    const maximumPerDomain = maxReplicasPerDomain(volume.replicas)
     const lossRule = { domains, mode: 'Different' as const, maximumPerDomain }
     return { ...volume, spread: [...volume.spread, lossRule] }
   })

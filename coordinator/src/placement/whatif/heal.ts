@@ -16,7 +16,6 @@ import {
   nodesWithData,
   repackVms,
   survivingDataNodes,
-  tiebreakerVolumesOn,
   vmResourceNeeds,
   whyCannotRestart,
 } from '../guarantee/index.ts'
@@ -33,15 +32,13 @@ import {
 export interface AffectedWorkloads {
   /** VMs that need a node. */
   readonly vms: readonly PlacedVm[]
-  /** Volumes with a replica or tiebreaker on a node that is down. */
+  /** Volumes with a replica on a node that is down. */
   readonly volumes: readonly PlacedVolume[]
 }
 
-/**
- * Finds the VMs on the nodes marked 1 in `mask`, and volumes with a replica or tiebreaker there.
- */
+/** Finds the VMs on the nodes marked 1 in `mask`, and the volumes with a replica there. */
 export function findAffectedWorkloads(
-  { fleet, rules }: WhatIfSimulation,
+  { fleet }: WhatIfSimulation,
   mask: Uint8Array,
 ): AffectedWorkloads {
   const vms: PlacedVm[] = []
@@ -50,16 +47,9 @@ export function findAffectedWorkloads(
     if (mask[vm.node] === 1) vms.push(vm)
   }
 
-  const withTiebreaker = new Set<PlacedVolume>()
-  for (const [node, isSelected] of mask.entries()) {
-    if (isSelected === 1) {
-      for (const volume of tiebreakerVolumesOn(fleet, rules, node)) withTiebreaker.add(volume)
-    }
-  }
-
   for (const volume of fleet.volumes.values()) {
     const hasReplica = volume.pools.some((pool) => mask[fleet.poolNode[pool]!] === 1)
-    if (hasReplica || withTiebreaker.has(volume)) volumes.push(volume)
+    if (hasReplica) volumes.push(volume)
   }
 
   return { vms, volumes }
@@ -85,30 +75,23 @@ type UnusableVolumes = ReadonlyMap<
   { readonly volume: PlacedVolume; readonly impact: Impact }
 >
 
-/**
- * Returns the volumes that are unusable without the nodes that are down, each with its impact. A
- * volume that stays usable but has lost a tiebreaker is added to `replacedTiebreakers`, because the
- * simulation assumes that the tiebreaker is recreated elsewhere.
- */
+/** Returns the volumes that are unusable without the nodes that are down, each with its impact. */
 function findUnusableVolumes(
-  { down, fleet, removed, replacedTiebreakers, rules }: WhatIfSimulation,
+  { down, fleet, removed, rules }: WhatIfSimulation,
   volumes: readonly PlacedVolume[],
 ) {
   const unusable = new Map<string, { readonly volume: PlacedVolume; readonly impact: Impact }>()
   for (const volume of volumes) {
-    const votes = rules.votes(volume.name)
-    const survival = evaluateVolumeSurvival(fleet, volume, votes, down)
-    if (survival.usable) {
-      if (votes.tiebreakers.some((node) => down[node] === 1)) replacedTiebreakers.add(volume.name)
-      continue
-    }
+    const copies = rules.copies(volume.name)
+    const survival = evaluateVolumeSurvival(fleet, volume, copies, down)
+    if (survival.usable) continue
 
     // A failed node may return, so data is lost only if all up-to-date replicas were removed.
-    const isPermanent = evaluateVolumeSurvival(fleet, volume, votes, removed).upToDate === 0
+    const isPermanent = evaluateVolumeSurvival(fleet, volume, copies, removed).upToDate === 0
     const impact: Impact = {
       subject: `volume/${volume.name}`,
       kind: isPermanent ? 'DataLost' : 'Unavailable',
-      reason: describeVolumeLoss(volume, survival),
+      reason: describeVolumeLoss(survival),
     }
 
     unusable.set(volume.name, { volume, impact })
@@ -309,7 +292,7 @@ export function vmPlacementRequest(
   // For each of the VM's volumes, the surviving nodes that have its data.
   const attached = volumes.flatMap((volume) => {
     const placed = fleet.volumes.get(volume)
-    return placed ? [nodesWithData(fleet, placed, rules.votes(volume), down)] : []
+    return placed ? [nodesWithData(fleet, placed, rules.copies(volume), down)] : []
   })
 
   return {

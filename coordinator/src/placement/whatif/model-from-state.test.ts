@@ -8,6 +8,7 @@ import {
   type WhatIfStep,
 } from '@keelson/shared/model'
 import { describe, expect, it } from 'vitest'
+import { IN_SYNC } from '../guarantee/index.ts'
 import { createFleetView, fleetView } from '../view/index.ts'
 import { createTestFlavor, createTestState, lossOfOne, type NodeLine } from './fixture.ts'
 import { createFlavorCounter } from './flavor-capacity.ts'
@@ -23,7 +24,7 @@ const FOUR: readonly NodeLine[] = [
 ]
 
 const STANDING = {
-  volumes: { data: ['n1', 'n3', '(n4)'], logs: ['n2'] },
+  volumes: { data: ['n1', 'n3'], logs: ['n2'] },
   vms: {
     db: ['n1', 8, ['data'], 'n3'],
     ci: ['n2', 4, ['logs']],
@@ -155,11 +156,11 @@ describe('a what-if simulation on cluster records', () => {
 })
 
 describe('the constraints that a simulation derives from existing VMs and volumes', () => {
-  it("list each volume's tiebreakers and stale replicas, the offline nodes, and which VMs can fail over", () => {
+  it("list each volume's copies, the offline nodes, and which VMs can fail over", () => {
     const nodes = FOUR.with(1, ['n2', 'a', 16, 'Offline'])
     const view = fleetView(createTestState(nodes, { ...STANDING, guarantees: [lossOfOne('')] }))
     const rules = placedRules(view)
-    expect(rules.votes('data')).toEqual({ tiebreakers: [3], stale: [], quorumMode: 'Auto' })
+    expect(rules.copies('data')).toEqual({ ...IN_SYNC, copies: 2 })
     expect([...rules.offline!]).toEqual([0, 1, 0, 0])
     expect(rules.vm('db').failoverMode).toBe('Any')
     expect(rules.vm('ci').failoverMode, 'its volume has one replica').toBe('None')

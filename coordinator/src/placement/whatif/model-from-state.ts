@@ -1,9 +1,11 @@
 /** Builds the cluster model for simulations from the stored records. */
 import {
   type Flavor,
+  isDiskful,
   type Node,
   needsLocalReplica,
   type PlacementPolicy,
+  type Replica,
   type VirtualMachine,
   type Volume,
 } from '@keelson/shared/model'
@@ -12,11 +14,19 @@ import {
   policyId,
   poolId,
   quorumModeOf,
+  recordedCopies,
   type StateView,
+  stayingReplicas,
   volumeSectorBytes,
 } from '../../state/index.ts'
 import { vmReport, volumeReport } from '../explain/index.ts'
-import type { PlacedRules, ReplicaConstraints, VmRules, VolumeVotes } from '../guarantee/index.ts'
+import {
+  IN_SYNC,
+  type PlacedRules,
+  type ReplicaConstraints,
+  type VmRules,
+  type VolumeCopies,
+} from '../guarantee/index.ts'
 import { newestPolicy } from '../policy/index.ts'
 import { compileVm, compileVolume, sharesVolume } from '../rules/index.ts'
 import { createFleetView, demandOfVm, demandOfVolume, type FleetView } from '../view/index.ts'
@@ -62,13 +72,13 @@ function policyOverlay(state: StateView, policy: PlacementPolicy): Overlay {
 
 /**
  * Returns cached lookups for the constraints of existing workloads: where each VM and replica may
- * be placed, and each volume's quorum inputs (`votes`). Affinities are evaluated against the stored
+ * be placed, and where each volume's writes are. Affinities are evaluated against the stored
  * placements, and do not follow simulated moves.
  */
 export function placedRules(view: FleetView): PlacedRules {
   const { fleet, nodes, state } = view
   const rulesByVm = new Map<string, VmRules>()
-  const votesByVolume = new Map<string, VolumeVotes>()
+  const copiesByVolume = new Map<string, VolumeCopies>()
   const vmMasks = createCompileCache()
   const volumeMasks = createCompileCache()
 
@@ -87,13 +97,12 @@ export function placedRules(view: FleetView): PlacedRules {
       rulesByVm.set(name, rules)
       return rules
     },
-    votes(name) {
-      const volumeVotes = votesByVolume.get(name) ?? votesOf(state, view, state.volumes.get(name))
-      votesByVolume.set(name, volumeVotes)
-      return volumeVotes
+    copies(name) {
+      const copies = copiesByVolume.get(name) ?? copiesOf(view, state.volumes.get(name))
+      copiesByVolume.set(name, copies)
+      return copies
     },
     replicaConstraints: (name) => replicaConstraintsOf(view, state.volumes.get(name), volumeMasks),
-    votesOn: (node) => state.nodeIndex.volumesOn(fleet.nodes[node]!.name),
   }
 }
 
@@ -214,28 +223,39 @@ function nodeRequirementsOf(
   return [engineOf(state, vm), spec.compute, spec.rules, networks, meta.tenant, needsDrbd]
 }
 
-const NO_ROWS: readonly number[] = []
+/** Collects the inputs for deciding whether a volume keeps every write after a failure. */
+function copiesOf(view: FleetView, volume: Volume | undefined): VolumeCopies {
+  if (!volume) return IN_SYNC
 
-/**
- * Collects the inputs for deciding whether a volume keeps quorum and data after a failure: the
- * nodes of its tiebreakers, the pools of its out-of-date (`stale`) replicas, and its quorum mode.
- */
-function votesOf(state: StateView, view: FleetView, record: Volume | undefined): VolumeVotes {
-  let tiebreakers = NO_ROWS
-  let stale = NO_ROWS
-  for (const { node, phase, pool, role } of record?.status.replicas ?? []) {
-    const nodeRow = view.fleet.nodeRow(node)
-    if (role === 'TieBreaker' && nodeRow >= 0) tiebreakers = [...tiebreakers, nodeRow]
+  const { fleet, state } = view
+  const { replicas, retiredNodes = [], soleCopies = [] } = volume.status
+  const staying = stayingReplicas(state, volume)
+  const poolRowOf = ({ node, pool }: Replica): number => view.poolRow(poolId(node, pool))
 
+  return {
     // The replica state on an offline node is unknown; offline nodes are checked elsewhere.
-    const isStale = role === 'Diskful' && phase !== 'Ready' && phase !== 'Unknown'
-    if (!isStale) continue
-
-    const poolRow = view.poolRow(poolId(node, pool))
-    if (poolRow >= 0) stale = [...stale, poolRow]
+    stale: staying.filter(({ phase }) => phase !== 'Ready' && phase !== 'Unknown').map(poolRowOf),
+    leaving: replicas.filter((one) => isDiskful(one) && !staying.includes(one)).map(poolRowOf),
+    copies: recordedCopies(volume),
+    retiredCount: retiredNodes.length,
+    soleCopies: soleCopies.map(({ node, remote = false }) => ({
+      node: fleet.nodeRow(node),
+      remote,
+      vm: hasUnguardedWrites(state, volume) ? vmUsing(state, volume, node) : undefined,
+    })),
   }
+}
 
-  return { tiebreakers, stale, quorumMode: record ? quorumModeOf(state, record) : 'Auto' }
+/** Whether the volume's class lets a write complete on one disk. */
+function hasUnguardedWrites(state: StateView, volume: Volume): boolean {
+  const protocol = state.classes.get(volume.spec.storageClass)?.spec.replication?.protocol
+  return protocol === 'A' || quorumModeOf(state, volume) === 'Off'
+}
+
+function vmUsing(state: StateView, { meta }: Volume, node: string): string | undefined {
+  return [...state.nodeIndex.vmsOn(node)].find((name) =>
+    state.virtualMachines.get(name)?.status.disks.some(({ volume }) => volume === meta.name),
+  )
 }
 
 /**

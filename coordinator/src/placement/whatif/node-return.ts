@@ -39,18 +39,8 @@ export function simulateNodeReturn(
 
 /** Moves each displaced workload back, if all of its original nodes are available again. */
 function restoreOriginalPlacements(simulation: WhatIfSimulation, effects: StepEffects): void {
-  restoreTiebreakers(simulation)
   moveReplicasBack(simulation, effects)
   moveVmsBack(simulation, effects)
-}
-
-/** Stops treating a volume's tiebreakers as replaced once all their original nodes are up again. */
-function restoreTiebreakers({ down, model, replacedTiebreakers }: WhatIfSimulation): void {
-  for (const name of replacedTiebreakers) {
-    if (model.rules.votes(name).tiebreakers.every((node) => down[node] !== 1)) {
-      replacedTiebreakers.delete(name)
-    }
-  }
 }
 
 /**
@@ -134,7 +124,7 @@ function resumeStoppedVms(simulation: WhatIfSimulation, effects: StepEffects): v
 
     const areVolumesUsable = vm.volumes.every((volume) => {
       const placed = fleet.volumes.get(volume)
-      return !placed || evaluateVolumeSurvival(fleet, placed, rules.votes(volume), down).usable
+      return !placed || evaluateVolumeSurvival(fleet, placed, rules.copies(volume), down).usable
     })
     if (!areVolumesUsable) continue
 

@@ -8,14 +8,11 @@ import { maskAllows, type ReplicaConstraints } from '../guarantee/index.ts'
 
 /** Finds pools for new replicas. The caller must report every change of a pool to `changed`. */
 export interface PoolFinder {
-  /**
-   * The pool for a new replica, given the nodes of the other replicas and tiebreakers; -1 if none.
-   */
+  /** The pool for a new replica, given the nodes of the other replicas; -1 if none. */
   find(
     volume: PlacedVolume,
     constraints: ReplicaConstraints,
     replicaNodes: readonly number[],
-    tiebreakers: readonly number[],
   ): number
   /** Signals that a pool's provisioned size changed. */
   changed(pool: number): void
@@ -35,7 +32,7 @@ interface PoolOrder {
 export function createPoolFinder(fleet: Fleet): PoolFinder {
   const { poolCapacity, poolCount, poolNode, poolProvisioned } = fleet
   const reservesFailover = fleet.columns.some(({ reserve }) => reserve)
-  const oneVoterPerDomain: DomainRule = {
+  const onePerDomain: DomainRule = {
     domains: fleet.lossDomains,
     mode: 'PreferDifferent',
     maximumPerDomain: 1,
@@ -68,11 +65,10 @@ export function createPoolFinder(fleet: Fleet): PoolFinder {
      * Returns the least full pool with enough space that satisfies all failure domain rules, or
      * else the least full that violates only preferred rules, or else -1.
      */
-    find({ sizeBytes }, { pools: mask, spread }, replicaNodes, tiebreakers) {
-      // If failover capacity is reserved for the loss of a domain, or the volume has a tiebreaker,
-      // the new replica should avoid the domains of the nodes that have a quorum vote.
-      const spreadsVoters = reservesFailover || tiebreakers.length > 0
-      const votersToAvoid = spreadsVoters ? [...replicaNodes, ...tiebreakers] : []
+    find({ sizeBytes }, { pools: mask, spread }, replicaNodes) {
+      // If failover capacity is reserved for the loss of a domain, the new replica should avoid
+      // the domains of the others.
+      const nodesToAvoid = reservesFailover ? replicaNodes : []
 
       const order = poolsByFullness(mask)
       if (sizeBytes >= order.tooLargeBytes) return -1
@@ -96,7 +92,7 @@ export function createPoolFinder(fleet: Fleet): PoolFinder {
         if (breaksRequiredRule) continue
 
         const meetsAllPreferences =
-          fit === 'Well' && domainFit([oneVoterPerDomain], votersToAvoid, node) === 'Well'
+          fit === 'Well' && domainFit([onePerDomain], nodesToAvoid, node) === 'Well'
         if (meetsAllPreferences) return pool
         if (fallbackPool < 0) fallbackPool = pool
       }

@@ -47,17 +47,18 @@ function rebuildVolume(
 ): number {
   const isUp = (node: number) => down[node] !== 1
   const constraints = rules.replicaConstraints(volume.name)
-  const { tiebreakers } = rules.votes(volume.name)
+  const { leaving } = rules.copies(volume.name)
   const poolsAfterRebuild = [...volume.pools]
-  const replicaNodes = volume.pools.map((pool) => fleet.poolNode[pool]!).filter(isUp)
+  const stayingPools = volume.pools.filter((pool) => !leaving.includes(pool))
+  const replicaNodes = stayingPools.map((pool) => fleet.poolNode[pool]!).filter(isUp)
 
   const newPoolNames: string[] = []
   let missingCount = 0
   for (const [replicaIndex, oldPool] of volume.pools.entries()) {
     const oldNode = fleet.poolNode[oldPool]!
-    if (isUp(oldNode)) continue
+    if (isUp(oldNode) || leaving.includes(oldPool)) continue
 
-    const targetPool = finder.find(volume, constraints, replicaNodes, tiebreakers)
+    const targetPool = finder.find(volume, constraints, replicaNodes)
     if (targetPool < 0) {
       missingCount++
       continue
@@ -78,7 +79,8 @@ function rebuildVolume(
 
   const lostCount = newPoolNames.length + missingCount
   if (lostCount > 0) {
-    effects.impacts.push(redundancyImpact(volume, replicaNodes.length, newPoolNames, missingCount))
+    const staying = { ...volume, pools: stayingPools }
+    effects.impacts.push(redundancyImpact(staying, replicaNodes.length, newPoolNames, missingCount))
   }
 
   return missingCount

@@ -4,7 +4,7 @@
  */
 import type { Impact, Move, Shortage } from '@keelson/shared/model'
 import type { Fleet, PlacedVm, PlacedVolume } from '../fleet/index.ts'
-import type { PlacedRules } from '../guarantee/index.ts'
+import type { PlacedRules, PlacedSoleCopy } from '../guarantee/index.ts'
 import type { ClusterModel } from './cluster-model.ts'
 
 /** A running simulation, which steps modify. */
@@ -23,8 +23,6 @@ export interface WhatIfSimulation {
   /** The original placements of the workloads that failures displaced, by name. */
   readonly vmsBefore: Map<string, PlacedVm>
   readonly volumesBefore: Map<string, PlacedVolume>
-  /** Volumes whose tiebreaker was on a failed node and has been recreated elsewhere. */
-  readonly replacedTiebreakers: Set<string>
   /** VMs without a running node. */
   readonly stopped: Set<string>
   /** The last number used in generated node and workload names, by name prefix. */
@@ -57,7 +55,6 @@ export function createWhatIfSimulation(model: ClusterModel): WhatIfSimulation {
     removed: new Uint8Array(fleet.nodeCount),
     vmsBefore: new Map(),
     volumesBefore: new Map(),
-    replacedTiebreakers: new Set(),
     stopped: new Set(),
     counts: new Map(),
   }
@@ -76,17 +73,25 @@ export function createWhatIfSimulation(model: ClusterModel): WhatIfSimulation {
 }
 
 /**
- * The model's rules, adjusted to the simulation: nodes that are down count as offline, and a lost
- * tiebreaker that has been replaced no longer counts among its volume's quorum voters.
+ * The model's rules, adjusted to the simulation: nodes that are down count as offline, and a volume
+ * that has been rebuilt has each write on enough disks again, unless its class rules that out.
  */
-function rulesOf({ down, replacedTiebreakers, model }: WhatIfSimulation): PlacedRules {
+function rulesOf({ down, fleet, model, volumesBefore }: WhatIfSimulation): PlacedRules {
+  function followWriter(copy: PlacedSoleCopy): PlacedSoleCopy {
+    const vm = copy.vm === undefined ? undefined : fleet.vms.get(copy.vm)
+    return vm ? { ...copy, node: vm.node } : copy
+  }
+
   return {
     ...model.rules,
     offline: down,
-    votes(name) {
-      const votes = model.rules.votes(name)
-      if (!replacedTiebreakers.has(name)) return votes
-      return { ...votes, tiebreakers: votes.tiebreakers.filter((node) => down[node] !== 1) }
+    copies(name) {
+      const copies = model.rules.copies(name)
+      const soleCopies = copies.soleCopies.map(followWriter)
+      if (!volumesBefore.has(name)) return { ...copies, soleCopies }
+
+      const lasting = soleCopies.filter(({ remote, vm }) => remote || vm !== undefined)
+      return { ...copies, retiredCount: 0, soleCopies: lasting }
     },
   }
 }

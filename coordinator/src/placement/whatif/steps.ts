@@ -185,17 +185,12 @@ function removeNode(simulation: WhatIfSimulation, node: string, effects: StepEff
   return { headline: `${node} is removed${wasAlreadyDown ? ' after it failed' : ''}` }
 }
 
-/** The VMs on a node, and the volumes with a diskful replica (not just a tiebreaker) there. */
+/** The VMs on a node, and the volumes with a data replica there. */
 function workloadsOn(simulation: WhatIfSimulation, node: number): DrainLeftovers {
   const mask = new Uint8Array(simulation.fleet.nodeCount)
   mask[node] = 1
 
-  const { vms, volumes } = findAffectedWorkloads(simulation, mask)
-  const { fleet } = simulation
-  return {
-    vms,
-    volumes: volumes.filter(({ pools }) => pools.some((pool) => fleet.poolNode[pool] === node)),
-  }
+  return findAffectedWorkloads(simulation, mask)
 }
 
 /**
@@ -208,12 +203,12 @@ function recordReplicaRemoval(
   effects: StepEffects,
 ): void {
   const { down, fleet, removed, rules } = simulation
-  const votes = rules.votes(volume.name)
+  const copies = rules.copies(volume.name)
   const subject = `volume/${volume.name}`
   const totalReplicas = volume.pools.length
 
   // A failed node may return, so only removed nodes count toward data loss.
-  const isDataLost = evaluateVolumeSurvival(fleet, volume, votes, removed).upToDate === 0
+  const isDataLost = evaluateVolumeSurvival(fleet, volume, copies, removed).upToDate === 0
   if (isDataLost) {
     const reason =
       totalReplicas === 1
@@ -224,7 +219,7 @@ function recordReplicaRemoval(
     return
   }
 
-  const { replicas: replicasLeft, usable } = evaluateVolumeSurvival(fleet, volume, votes, down)
+  const { replicas: replicasLeft, usable } = evaluateVolumeSurvival(fleet, volume, copies, down)
   const reason =
     `${replicasLeft} of ${totalReplicas} replicas are left, ` +
     'and there is no capacity for another'

@@ -77,12 +77,10 @@ const failRack = (value: string): WhatIfStep => ({
 })
 
 describe('a what-if step', () => {
-  const tiebreaker = { data: { tiebreakers: [4] } }
-
   it('restarts VMs on their failover nodes and rebuilds replicas when a rack fails', () => {
-    const options = { volumes: tiebreaker, guarantees: [lossOfOne('rack')] }
+    const options = { guarantees: [lossOfOne('rack')] }
     expect(play(smallCluster(), [failRack('a')], options)).toMatchInlineSnapshot(`
-      "rack=a (2 nodes) fails: 1 volume cannot be used; 1 VM stops; 2 volumes are temporarily degraded; 2 VMs restart; 4 moves, 150 GiB to copy; 2 further losses would break a guarantee
+      "rack=a (2 nodes) fails: 1 volume cannot be used; 1 VM stops; 2 volumes are temporarily degraded; 2 VMs restart; 4 moves, 150 GiB to copy; 1 further loss would break a guarantee
         Unavailable volume/scratch: its only replica is lost
         Stops vm/ci: it needs volume/scratch, which is not usable
         RedundancyReduced volume/data: 1 of 2 replicas until 100 GiB are copied to n6/p
@@ -93,8 +91,7 @@ describe('a what-if step', () => {
         2. Restart vm/web n2 -> n5, 0 GiB
         3. AddReplica volume/data -> n6/p, 100 GiB
         4. AddReplica volume/logs -> n3/p, 50 GiB
-        broken: rack=b: 1 replicated volume cannot be used
-        broken: rack=c: 1 replicated volume cannot be used"
+        broken: rack=b: 1 replicated volume cannot be used"
     `)
   })
 
@@ -112,7 +109,7 @@ describe('a what-if step', () => {
 
   it('reports stopped VMs and unavailable volumes as all racks fail in turn', () => {
     const steps: WhatIfStep[] = [failRack('a'), failRack('b'), failRack('c')]
-    expect(play(smallCluster(), steps, { volumes: tiebreaker })).toMatchInlineSnapshot(`
+    expect(play(smallCluster(), steps)).toMatchInlineSnapshot(`
       "rack=a (2 nodes) fails: 1 volume cannot be used; 1 VM stops; 2 volumes are temporarily degraded; 2 VMs restart; 4 moves, 150 GiB to copy
         Unavailable volume/scratch: its only replica is lost
         Stops vm/ci: it needs volume/scratch, which is not usable
@@ -125,7 +122,7 @@ describe('a what-if step', () => {
         3. AddReplica volume/data -> n6/p, 100 GiB
         4. AddReplica volume/logs -> n3/p, 50 GiB
       rack=b (2 nodes) fails: 1 volume cannot be used; 1 VM stops; 1 volume is temporarily degraded; 1 VM restarts; 2 moves, 100 GiB to copy
-        Unavailable volume/logs: 1 of 3 votes are left, so quorum is lost
+        Unavailable volume/logs: with 1 of 3 replicas left and up to date, its newest writes may be missing
         Stops vm/web: it needs volume/logs, which is not usable
         RedundancyReduced volume/data: 1 of 2 replicas until 100 GiB are copied to n5/p
         Restarts vm/db: it restarts on n5, its reserved failover node

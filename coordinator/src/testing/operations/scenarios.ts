@@ -13,7 +13,7 @@ export type ScenarioStep = string | ((cluster: ModelCluster) => unknown)
 
 /** The nodes of the volume `v`. The nodes d, e and f start empty. */
 export type Layout =
-  /** Data on a and b, and a tiebreaker on c. */
+  /** Data on a and b. */
   | 'two replicas'
   /** The same without d, e and f. */
   | 'three nodes'
@@ -188,7 +188,6 @@ export const SCENARIOS: Readonly<Record<OperationKind, readonly [Scenario, ...Sc
     ...inLayouts(['three replicas', 'DRBD 8.4', 'unreplicated'], { start: [MOVE] }),
     { variant: 'attached', prepare: [ATTACH], start: [MOVE] },
     { layout: 'three nodes', start: ['volume move v --from a --to c'] },
-    { variant: 'tiebreaker', start: ['volume move v --from c --to d'] },
     {
       variant: 'last copy of a snapshot',
       prepare: [SNAPSHOT, 'volume move v --from b --to e'],

@@ -13,7 +13,7 @@ import {
   wasCompleted,
 } from '@keelson/shared/model'
 import { fleetView, placedRules, verifyLoss } from '../../../placement/index.ts'
-import { keepsMajority, needsQuorum, type StateView } from '../../../state/index.ts'
+import { canProveWritesWithout, needsQuorum, type StateView } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
 import { whyVolumeUnavailable } from '../../common/volume-outage.ts'
 import { isImageCopy } from '../../storage/image-copy/index.ts'
@@ -308,7 +308,7 @@ function whyUnavailable(state: StateView, name: string, node: string): Reason | 
     return diskful.length === 1 ? 'SingleReplica' : 'NoCurrentReplica'
   }
 
-  return needsQuorum(state, volume) && !keepsMajority(state, volume, [node])
+  return needsQuorum(state, volume) && !canProveWritesWithout(state, volume, [node])
     ? 'NoVolumeQuorum'
     : undefined
 }

@@ -2,7 +2,7 @@
 import { KeelsonError } from '@keelson/shared/errors'
 import type { FailoverVerdict, VirtualMachine, Volume } from '@keelson/shared/model'
 import { sharesVolume } from '../../../placement/index.ts'
-import { keepsMajority, needsQuorum, type StateView } from '../../../state/index.ts'
+import { canProveWritesWithout, needsQuorum, type StateView } from '../../../state/index.ts'
 import { currentOffConfirmation } from '../../common/lookup.ts'
 import { findVmHold } from '../../common/vm-holds.ts'
 import { volumeOf } from '../../storage/volume/writers.ts'
@@ -167,5 +167,5 @@ function keepsQuorum(
 
   // Protocol A is asynchronous, so the surviving replicas may lack acknowledged writes.
   if (state.classes.get(volume.spec.storageClass)?.spec.replication?.protocol === 'A') return false
-  return keepsMajority(state, volume, lostNodes)
+  return canProveWritesWithout(state, volume, lostNodes)
 }

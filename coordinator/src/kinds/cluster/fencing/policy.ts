@@ -2,9 +2,9 @@
 
 import type { Node, Volume } from '@keelson/shared/model'
 import {
+  canProveWritesWithout,
   countByPhase,
   createSelection,
-  keepsMajority,
   type StateView,
 } from '../../../state/index.ts'
 import { currentOffConfirmation, isOnline, isShutDown } from '../../common/lookup.ts'
@@ -124,7 +124,7 @@ export function isNodeAlive(state: StateView, node: string): boolean {
 /** Whether another online replica has every write, and could prove it without `node`. */
 export function hasSurvivor(state: StateView, volume: Volume, node: string): boolean {
   const hasOtherCopy = replicasWithAllWrites(state, volume).some((replica) => replica.node !== node)
-  return hasOtherCopy && keepsMajority(state, volume, [node])
+  return hasOtherCopy && canProveWritesWithout(state, volume, [node])
 }
 
 /**

@@ -316,7 +316,7 @@ export function moveWithoutTarget(subject: string, fromNode: string, bytesToCopy
   }
 }
 
-/** A volume's bytes on a node; 0 for a VM, a tiebreaker or a diskless client. */
+/** A volume's bytes on a node; 0 for a VM or a diskless client. */
 function dataBytesOn(state: StateView, subject: string, node: string): number {
   const volume = subject.startsWith('vm/')
     ? undefined
@@ -344,10 +344,7 @@ function tryMove(
   }
 
   // These only delay a real move, so they are no blockers.
-  if (volume) {
-    dropPendingSnapshots(trial, volume)
-    finishTiebreakerMove(trial, volume, move.fromNode)
-  }
+  if (volume) dropPendingSnapshots(trial, volume)
 
   const draft = createDraft(trial, stamp)
 
@@ -391,25 +388,6 @@ function dropPendingSnapshots(trial: ClusterState, volume: Volume): void {
   for (const id of pendingExpendableSnapshots(trial, volume.meta.name)) {
     trial.apply([{ kind: 'snapshot', id, value: undefined }], trial.revision)
   }
-}
-
-/**
- * Ends the move of a tiebreaker between other nodes in a drain's scratch state. The cluster starts
- * one by itself when a node is uncordoned, which is just when the next node is drained.
- */
-function finishTiebreakerMove(trial: ClusterState, volume: Volume, drainedNode: string): void {
-  const { move, replicas } = volume.status
-  if (!move || move.transfer || [move.fromNode, move.toNode].includes(drainedNode)) return
-  if (replicas.find(({ node }) => node === move.toNode)?.role !== 'TieBreaker') return
-
-  const value = volumeAfterMove(trial, volume, move.fromNode)
-  trial.apply(
-    [
-      { kind: 'volume', id: volume.meta.name, value },
-      { kind: 'operation', id: move.operation, value: undefined },
-    ],
-    trial.revision,
-  )
 }
 
 /**

@@ -1,4 +1,4 @@
-/** Gives a node the witness role, in which it only holds DRBD tiebreakers, or takes it away. */
+/** Gives a node the witness role, in which it only votes in etcd, or takes it away. */
 import type { Node } from '@keelson/shared/model'
 import type { Draft, StateView } from '../../../state/index.ts'
 import { refusePrecondition } from '../../common/refuse.ts'
@@ -6,9 +6,9 @@ import { refusePrecondition } from '../../common/refuse.ts'
 const MAX_LISTED = 5
 
 /**
- * Sets or clears a node's witness role, in which it only holds DRBD tiebreakers, and returns the
- * updated node. An undefined `witness` changes nothing. Throws FAILED_PRECONDITION if a node that
- * is to become a witness still has VMs, pools or gateways.
+ * Sets or clears a node's witness role, and returns the updated node. An undefined `witness`
+ * changes nothing. Throws FAILED_PRECONDITION if a node that is to become a witness still has VMs,
+ * pools or gateways.
  */
 export function setWitness(draft: Draft, node: Node, witness: boolean | undefined): Node {
   const { witness: wasWitness = false, ...spec } = node.spec

@@ -199,12 +199,12 @@ function whyReplicaCannotMove(
   const hasSourceReplica = volume.status.replicas.some((replica) => replica.node === fromNode)
   if (!hasSourceReplica) return `${subject} has no replica on ${fromNode} any more`
 
-  // A tiebreaker or diskless client on the destination is no obstacle: the new replica replaces it.
+  // A diskless client on the destination is no obstacle: the new replica replaces it.
   const targetReplica = volume.status.replicas.find((replica) => replica.node === toNode)
   if (targetReplica?.role === 'Diskful') return `${subject} already has a replica on ${toNode}`
 
-  // To fail over from an offline node that is not fenced, the other replicas' votes must prove that
-  // the node has lost DRBD quorum. A move would change the set of voters, and spoil that proof.
+  // To fail over from an offline node that is not fenced, the other replicas must prove that the
+  // node can no longer write. A move would change the set of replicas, and spoil that proof.
   const offlineAttachment = volume.status.attachments?.find(
     ({ node }) => !isOnline(state, node) && !isConfirmedOff(state, volume, node),
   )

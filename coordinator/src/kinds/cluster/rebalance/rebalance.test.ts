@@ -113,10 +113,6 @@ type Cluster = ReturnType<typeof createCluster>
 function heldLimits(state: ClusterState): string {
   const counts = new Map<string, number>()
   for (const { meta, status } of state.volumes.values()) {
-    const joining = status.replicas.find(({ node }) => node === status.move?.toNode)
-    // Moving a tiebreaker copies no data, so no limit applies.
-    if (joining?.role === 'TieBreaker') continue
-
     for (const node of status.move ? [status.move.fromNode, status.move.toNode] : []) {
       counts.set(node, (counts.get(node) ?? 0) + 1)
       const ours = [...state.rebalances.values()].some(({ moves, plan }) =>

@@ -127,8 +127,7 @@ function replicaMoveResult(state: StateView, move: Move): MoveResult | undefined
 
 /**
  * Whether a replica move has succeeded: the destination has a replica, and the source has none.
- * After the move of a diskful replica, a diskless replica on the source is accepted too, because
- * the source may have become the volume's tiebreaker.
+ * The source may have become a diskless client since.
  */
 function hasArrived(replicas: readonly Replica[], { fromNode, toNode }: Move): boolean {
   const replicaOn = (node: string) =>

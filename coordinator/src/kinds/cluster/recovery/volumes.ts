@@ -133,7 +133,7 @@ function mustStayAttached(replication: ReplicationState | undefined, mayBeStale:
 function withReportedRole(volume: Volume, node: string, report: ObservedReplica): Volume {
   const local = findReplica(volume, node)
 
-  // The peers have dropped a data replica or tiebreaker that is being deleted, so it cannot regain
+  // The peers have dropped a data replica that is being deleted, so it cannot regain
   // quorum. Its DRBD state is discarded, even if it is still Primary. A diskless client differs:
   // its peers keep it while it is Primary.
   const isRemovedVoter = local?.role !== 'Diskless' && wasAlreadyBeingDeleted(volume, node, report)

@@ -51,6 +51,7 @@ export function admitReplication(policy: ReplicationPolicy): ReplicationPolicy |
     ...(names.length > 0 && {
       options: Object.fromEntries(names.map((name) => [name, options[name]!])),
     }),
+    // Has no effect. It is stored so that a manifest that sets it does not differ from the class.
     ...(tieBreakerMode === 'Never' && { tieBreakerMode }),
   }
 

@@ -62,9 +62,9 @@ export function targetSpec(
 }
 
 /**
- * Builds the new replicas of a storage migration, with a tiebreaker if they need one. They go on
- * the requested nodes, or else preferably on the nodes of the old replicas. `copyNode` is the node
- * that copies the data. Raises RESOURCE_EXHAUSTED and FAILED_PRECONDITION.
+ * Builds the new replicas of a storage migration. They go on the requested nodes, or else
+ * preferably on the nodes of the old replicas. `copyNode` is the node that copies the data. Raises
+ * RESOURCE_EXHAUSTED and FAILED_PRECONDITION.
  */
 export function placeTarget(
   state: StateView,

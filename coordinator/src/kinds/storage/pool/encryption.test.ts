@@ -87,7 +87,7 @@ it.each([
       ...nodes,
       `pool n1 vault LVM 100GiB ${encrypted}`,
       `pool n3 vault LVM 100GiB ${encrypted}`,
-      'volume create data --replicas 2 --no-tie-breaker',
+      'volume create data --replicas 2',
       'report n1',
       'report n3',
       `pool n2 vault LVM ${size} ${encrypted}`,

@@ -187,7 +187,7 @@ describe('a replicated volume with a snapshot', () => {
     complete(
       pool('n1'),
       pool('n2'),
-      'volume create data --size 1GiB --replicas 2 --no-tie-breaker',
+      'volume create data --size 1GiB --replicas 2',
       'snapshot create s1 --volume data',
       pool('n3'),
       pool('n4'),

@@ -84,15 +84,21 @@ function comparable({ meta, spec }: Pick<Volume, 'meta' | 'spec'>) {
   const optionalFields = {
     rules: undefined,
     replicaRules: undefined,
-    tieBreakerMode: undefined,
     image: undefined,
   }
 
   // The snapshot through which an image was copied is not part of the request.
   const withoutImageSnapshot = spec.image === undefined ? {} : { sourceSnapshot: '' }
+  const ignored = { tieBreakerMode: undefined }
   return {
     meta,
-    spec: { tenant: meta.tenant ?? '', ...optionalFields, ...spec, ...withoutImageSnapshot },
+    spec: {
+      tenant: meta.tenant ?? '',
+      ...optionalFields,
+      ...spec,
+      ...withoutImageSnapshot,
+      ...ignored,
+    },
   }
 }
 

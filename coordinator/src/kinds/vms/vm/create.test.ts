@@ -45,7 +45,7 @@ describe('batch placement of VMs', () => {
       const places = copies.map((replica) => `${replica.node}/${replica.pool}`).sort()
       const planned = plan.volumes[0]!.map((place) => `${place.node}/${place.pool}`).sort()
       expect(places).toEqual(planned)
-      expect(replicas.map(({ role }) => role)).toEqual(['Diskful', 'Diskful', 'TieBreaker'])
+      expect(replicas.map(({ role }) => role)).toEqual(['Diskful', 'Diskful'])
     }
   })
 
@@ -71,8 +71,7 @@ describe('a VM with eight disks of four replicas each', () => {
 
     const made = world.decide(creation(world, 'web', vmSpec({ disks })))
 
-    // One record and one event for each volume and the VM, plus each node's desired state. No node
-    // is left for a tiebreaker.
+    // One record and one event for each volume and the VM, plus each node's desired state.
     expect(made.writes.length).toBe(9 + 9 + 4)
 
     const stamp = world.stamp('web')
@@ -83,7 +82,7 @@ describe('a VM with eight disks of four replicas each', () => {
     expect(gone.writes.filter(({ kind }) => kind !== 'formerName').length).toBe(9 + 9 + 4)
 
     // One transaction is still enough if each volume has eight replicas on separate nodes, a
-    // tiebreaker, and a moving replica whose operation ends with an event.
+    // diskless client, and a moving replica whose operation ends with an event.
     expect(9 + 9 + 8 * (8 + 1 + 1) + 2 * 8).toBeLessThanOrEqual(MAXIMUM_WRITES)
   })
 })

@@ -99,14 +99,12 @@ function placeAndStoreVm(
   const placement = placeNewVm(state, command, spec)
   if (placement.node === '') throw placementRefusal(state, spec, placement)
 
-  const { tiebreakers, volumes: places } = placement
   createVmVolumes(draft, {
     spec,
     requested: command.spec,
     origin: command,
     uids: volumeUids,
-    places,
-    tiebreakers,
+    places: placement.volumes,
   })
 
   const storedPlacement = isHalted ? NO_PLACEMENT : placement

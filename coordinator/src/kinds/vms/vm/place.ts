@@ -69,9 +69,7 @@ export function placeNewVm(
   const isSuitable = (node: string): boolean => seedFitsOnNode(state, node, name, spec)
 
   if (plan) {
-    // `asked` passes the unrestricted demand, so that tiebreakers can go on nodes outside the plan.
-    const narrowed = restrictToPlan(demand, plan)
-    const planned = placeVm(state, subject, narrowed, volumes, { ...options, asked: demand })
+    const planned = placeVm(state, subject, restrictToPlan(demand, plan), volumes, options)
     if (planned.node !== '' && isSuitable(planned.node)) return planned
   }
 

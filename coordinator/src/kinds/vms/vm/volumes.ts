@@ -155,8 +155,6 @@ export interface VmVolumeCreation {
   readonly uids: readonly string[]
   /** The pools of each volume's replicas. */
   readonly places: readonly (readonly PoolLocation[])[]
-  /** The tiebreaker node of each volume; empty for none. */
-  readonly tiebreakers: readonly string[]
 }
 
 /** Adds the new volumes of a VM to the draft, in the pools that the scheduler has chosen. */
@@ -172,12 +170,7 @@ export function createVmVolumes(draft: Draft, volumes: VmVolumeCreation): void {
     // The replicas created so far are not in the state yet, but their DRBD numbers are taken too.
     const usedNumbers = usedNumbersIncluding(draft.state, createdReplicas)
     const isAlwaysReplicated = alwaysUsesDrbd(draft.state, volumeSpec)
-    const replicas = newReplicas(
-      usedNumbers,
-      places[index]!,
-
-      isAlwaysReplicated,
-    )
+    const replicas = newReplicas(usedNumbers, places[index]!, isAlwaysReplicated)
 
     createdReplicas.push(...replicas)
 
@@ -197,7 +190,7 @@ export function createVmVolumes(draft: Draft, volumes: VmVolumeCreation): void {
   }
 }
 
-/** Transaction space for the records of one volume, its tiebreaker's node and the VM. */
+/** Transaction space for the records of one volume and the VM. */
 const RESERVED_WRITES = 12
 
 /** FAILED_PRECONDITION if the transaction cannot take another new volume. */
