@@ -155,6 +155,14 @@ virtualMachine:
     expect(await specs()).toEqual(before)
   })
 
+  it.each([
+    'storageClass: {meta: {name: old}, spec: {replication: {tieBreakerMode: TIE_BREAKER_MODE_NEVER}}}',
+    'volume: {meta: {name: old}, spec: {sizeBytes: 1GiB, tieBreakerMode: TIE_BREAKER_MODE_NEVER}}',
+  ])('accepts the obsolete tieBreakerMode without a lasting difference: %s', async (manifest) => {
+    await cluster.ok('apply', manifest)
+    expect(await cluster.ok('apply', manifest)).toContain('is as it should be')
+  })
+
   it("gives a VM from a manifest the cluster's CPU model, and the manifest still matches afterwards", async () => {
     const manifest = `virtualMachine: {meta: {name: preset}, spec: {${COMPUTE}}}`
     await cluster.ok('cluster settings set vm.cpu-model=host-passthrough')

@@ -69,7 +69,7 @@ describe('shell completion', () => {
     ['cluster token c', ['create']],
     ['-o json volume sh', ['show']],
     ['volume create data --si', ['--size']],
-    ['volume create data --no-', ['--no-wait', '--no-headers', '--no-tie-breaker']],
+    ['volume create data --no-', ['--no-wait', '--no-headers']],
     ['pool create p --kind FILE', ['FILE', 'FILE_THIN']],
     ['class create c --kind FILE,FILE_', ['FILE,FILE_THIN']],
     ['class create c --failure-domain-mode=s', ['--failure-domain-mode=same']],

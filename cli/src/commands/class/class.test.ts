@@ -30,7 +30,7 @@ describe('class create', () => {
     ],
     [
       'class create gold --replicas 3 --protocol A --quorum majority --on-no-quorum io-error ' +
-        '--drbd-option net.ping-int=20 --drbd-option disk.c-max-rate=100M --tie-breaker never ' +
+        '--drbd-option net.ping-int=20 --drbd-option disk.c-max-rate=100M ' +
         '--always-replicated --filesystem xfs',
       {
         filesystem: 'xfs',
@@ -39,7 +39,6 @@ describe('class create', () => {
           protocol: 1,
           quorum: 2,
           onNoQuorum: 2,
-          tieBreakerMode: 2,
           options: { 'net.ping-int': '20', 'disk.c-max-rate': '100M' },
         },
       },

@@ -7,8 +7,6 @@ import {
   ReplicationPolicy,
   ReplicationProtocol,
   replicationProtocolToJSON,
-  TieBreakerMode,
-  tieBreakerModeToJSON,
 } from '@keelson/shared/api'
 import { usageError } from '../../errors/index.ts'
 import type { Field } from '../../output/index.ts'
@@ -31,11 +29,6 @@ const NO_QUORUM = {
   'io-error': NoQuorumPolicy.NO_QUORUM_POLICY_IO_ERROR,
 } as const
 
-const TIEBREAKERS = {
-  auto: TieBreakerMode.TIE_BREAKER_MODE_AUTO,
-  never: TieBreakerMode.TIE_BREAKER_MODE_NEVER,
-} as const
-
 /** Flags of a class's replication. */
 export const replicationFlags = {
   protocol: choice(
@@ -44,7 +37,8 @@ export const replicationFlags = {
   ),
   quorum: choice(
     wordsOf(QUORUMS),
-    'when writes require DRBD quorum; auto enables it with three or more voting replicas',
+    'auto: a write needs two disks, or a grant from the coordinator; majority: the same, and ' +
+      'only on DRBD 9; off: the writer never waits, and a failover needs --force',
   ),
   onNoQuorum: choice(
     wordsOf(NO_QUORUM),
@@ -54,10 +48,6 @@ export const replicationFlags = {
     'section.name=value',
     'DRBD option, such as net.ping-int=20; may be repeated',
     parseOption,
-  ),
-  tieBreaker: choice(
-    wordsOf(TIEBREAKERS),
-    'whether volumes with an even number of replicas get a diskless tie-breaker',
   ),
   alwaysReplicated: toggle(
     'use DRBD for single-replica volumes too, so that they can move and gain replicas',
@@ -70,7 +60,6 @@ export interface ReplicationFlagValues {
   readonly quorum: keyof typeof QUORUMS | undefined
   readonly onNoQuorum: keyof typeof NO_QUORUM | undefined
   readonly drbdOption: readonly (readonly [name: string, value: string])[]
-  readonly tieBreaker: keyof typeof TIEBREAKERS | undefined
   readonly alwaysReplicated: boolean
 }
 
@@ -78,15 +67,14 @@ export interface ReplicationFlagValues {
 export function replicationPolicyFromFlags(
   flags: ReplicationFlagValues,
 ): ReplicationPolicy | undefined {
-  const { alwaysReplicated, drbdOption, onNoQuorum, protocol, quorum, tieBreaker } = flags
-  const given = protocol ?? quorum ?? onNoQuorum ?? tieBreaker
+  const { alwaysReplicated, drbdOption, onNoQuorum, protocol, quorum } = flags
+  const given = protocol ?? quorum ?? onNoQuorum
   if (given === undefined && drbdOption.length === 0 && !alwaysReplicated) return undefined
   return ReplicationPolicy.fromPartial({
     always: alwaysReplicated,
     ...(protocol && { protocol: PROTOCOLS[protocol] }),
     ...(quorum && { quorum: QUORUMS[quorum] }),
     ...(onNoQuorum && { onNoQuorum: NO_QUORUM[onNoQuorum] }),
-    ...(tieBreaker && { tieBreakerMode: TIEBREAKERS[tieBreaker] }),
     options: Object.fromEntries(drbdOption),
   })
 }
@@ -99,10 +87,6 @@ export function policyFields(given: ReplicationPolicy | undefined): Field[] {
     wordOf(PROTOCOLS, policy.protocol, 'C') ?? replicationProtocolToJSON(policy.protocol)
 
   const quorum = wordOf(QUORUMS, policy.quorum, 'auto') ?? quorumModeToJSON(policy.quorum)
-  const tiebreaker =
-    wordOf(TIEBREAKERS, policy.tieBreakerMode, 'auto') ??
-    tieBreakerModeToJSON(policy.tieBreakerMode)
-
   const onNoQuorum =
     wordOf(NO_QUORUM, policy.onNoQuorum, 'suspend-io') ?? noQuorumPolicyToJSON(policy.onNoQuorum)
 
@@ -111,7 +95,6 @@ export function policyFields(given: ReplicationPolicy | undefined): Field[] {
     ['Protocol', withMeaning(protocol, PROTOCOL_MEANINGS)],
     ['Quorum', withMeaning(quorum, QUORUM_MEANINGS)],
     ['Without quorum', withMeaning(onNoQuorum, NO_QUORUM_MEANINGS)],
-    ['Tie-breaker', withMeaning(tiebreaker, TIEBREAKER_MEANINGS)],
     ['DRBD options', options.map(([name, value]) => `${name}=${value}`).join(', ')],
   ]
 }
@@ -125,19 +108,14 @@ const PROTOCOL_MEANINGS: Meanings = {
 }
 
 const QUORUM_MEANINGS: Meanings = {
-  auto: 'writes require quorum with three or more voting replicas',
-  majority: 'writes always require quorum',
-  off: 'a network partition can cause split brain',
+  auto: 'a write needs two disks, or a recorded sole copy',
+  majority: 'as auto, and only on nodes with DRBD 9',
+  off: 'the writer never waits for a peer, and a failover needs --force',
 }
 
 const NO_QUORUM_MEANINGS: Meanings = {
   'suspend-io': 'I/O is suspended until quorum returns',
   'io-error': 'writes fail',
-}
-
-const TIEBREAKER_MEANINGS: Meanings = {
-  auto: 'added to an even number of replicas',
-  never: 'no tie-breaker',
 }
 
 function withMeaning(word: string, meanings: Meanings): string {

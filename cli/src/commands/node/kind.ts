@@ -127,11 +127,7 @@ function describeReplication(to: Description, replication: NodeReplication | und
       ['DRBD', `${moduleVersion}, tools ${toolsVersion}`],
       ['Address', address],
       ['Replicas', `at most ${maximumReplicas} per volume`],
-      [
-        'Quorum',
-        quorum ? 'yes, with tie-breakers and diskless replicas' : 'no',
-        quorum ? 'plain' : 'warning',
-      ],
+      ['Quorum', quorum ? 'yes' : 'no', quorum ? 'plain' : 'warning'],
     ])
     for (const limit of limits) inner.line(limit, 'warning')
   })

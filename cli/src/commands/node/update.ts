@@ -1,4 +1,4 @@
-/** `keelson node update`: let a node only vote, or make it an ordinary node again. */
+/** `keelson node update`: keep workloads off a witness, or make it a regular node again. */
 import { NodeServiceService, UpdateNodeRequest, UpdateNodeResponse } from '@keelson/shared/api'
 import { outcomeView, rowView } from '../../resource/index.ts'
 import { argument, choice, defineVerb, mutationFlags, required } from '../../verb/index.ts'
@@ -7,10 +7,10 @@ import { nodeKind } from './kind.ts'
 /** `node update`. */
 export const update = defineVerb({
   name: 'update',
-  summary: 'make a node a witness, which only holds DRBD tiebreakers, or a regular node',
+  summary: 'make a node a witness, which runs no workloads, or a regular node',
   description:
-    'A witness is the third vote for two servers. It gets no VMs, pools or NAT gateways, and ' +
-    'does not count as failover capacity.',
+    'A witness is the third etcd member beside two servers. It gets no VMs, pools or NAT ' +
+    'gateways, and does not count as failover capacity.',
   args: { name: argument('name of the node', 'node') },
   flags: { role: required(choice(['regular', 'witness'], 'role of the node')), ...mutationFlags },
   examples: ['node update n3 --role witness', 'node update n3 --role regular'],

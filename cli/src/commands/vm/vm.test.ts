@@ -457,7 +457,7 @@ describe('other vm commands', () => {
 })
 
 describe('volume create with rules', () => {
-  it('sends placement rules, replica rules, tiebreaker and tenant', async () => {
+  it('sends placement rules, replica rules and tenant', async () => {
     cluster.services.volumes = {
       async createVolume(request) {
         asked.push({ ...request })
@@ -465,7 +465,7 @@ describe('volume create with rules', () => {
       },
     }
     await run(
-      'volume create data --size 1GiB --replicas 2 --spread-by rack:2 --no-tie-breaker ' +
+      'volume create data --size 1GiB --replicas 2 --spread-by rack:2 ' +
         '--anti-affinity volume=old --tenant t1 --no-wait',
     )
     expect(asked).toMatchObject([
@@ -480,7 +480,6 @@ describe('volume create with rules', () => {
               maxPerDomain: 2,
             },
           ],
-          tieBreakerMode: 2,
         },
       },
     ])

@@ -1,6 +1,6 @@
 /** `keelson volume create`: create a volume. */
 
-import { CreateVolumeResponse, TieBreakerMode, VolumeServiceService } from '@keelson/shared/api'
+import { CreateVolumeResponse, VolumeServiceService, VolumeSpec } from '@keelson/shared/api'
 import { usageError } from '../../errors/index.ts'
 import { rowView } from '../../resource/index.ts'
 import {
@@ -8,7 +8,6 @@ import {
   defineVerb,
   labels,
   mutationFlags,
-  negatable,
   sizeBytes,
   text,
   texts,
@@ -46,7 +45,6 @@ export const create = defineVerb({
     node: texts('name', 'place only on these nodes; may be repeated', { complete: 'node' }),
     ...ruleFlags,
     spreadBy,
-    tieBreaker: negatable('do not add a diskless tie-breaker to an even number of replicas'),
     tenant: text('name', 'owning tenant (default: none, owned by the administrator)'),
     label: labels('labels to set; may be repeated'),
     ...mutationFlags,
@@ -69,7 +67,7 @@ export const create = defineVerb({
     const client = await session.client()
     const response = await client.call(VolumeServiceService.createVolume, {
       name,
-      spec: {
+      spec: VolumeSpec.fromPartial({
         sizeBytes: size,
         image,
         storageClass: flags.class ?? '',
@@ -79,10 +77,7 @@ export const create = defineVerb({
         sourceSnapshot: '',
         rules: rulesOf({ ...flags, node: [] }),
         replicaRules: [...flags.spreadBy],
-        tieBreakerMode: flags.tieBreaker
-          ? TieBreakerMode.TIE_BREAKER_MODE_UNSPECIFIED
-          : TieBreakerMode.TIE_BREAKER_MODE_NEVER,
-      },
+      }),
       tenant: flags.tenant ?? '',
       labels: { ...flags.label },
       dryRun: flags.dryRun,

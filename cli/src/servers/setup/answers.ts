@@ -65,7 +65,10 @@ export const serverFlags = {
 
 /** The choices of `cluster init`. */
 export const clusterFlags = {
-  witness: text('address', 'small third server that only votes, for a cluster of two servers'),
+  witness: text(
+    'address',
+    'small third server that only votes in etcd, for a cluster of two servers',
+  ),
   subnet: valueFlag(
     'cidr',
     'subnet of the default network (default: 10.100.0.0/22, if unused)',

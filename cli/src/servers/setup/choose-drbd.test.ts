@@ -58,9 +58,9 @@ it('does not prompt for a DRBD source if an earlier preflight check has failed',
   expect(await choose([server()], '', report)).toEqual({ prompts: [], failures: 'n1: has no KVM' })
 })
 
-it('refuses DRBD 8.4 for a cluster with a witness server, which needs DRBD 9', async () => {
+it('accepts DRBD 8.4 for a cluster with a witness, which holds no replica', async () => {
   const { failures } = await choose([server({}, 'witness')], '8.4')
-  expect(failures).toContain('a witness needs DRBD 9')
+  expect(failures).toBe('')
 })
 
 it.each([

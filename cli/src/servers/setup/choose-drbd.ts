@@ -33,10 +33,6 @@ export async function chooseDrbd<A extends ServerAnswers>(
   const answers = wouldAsk ? await askForDrbd(session, servers, given) : given
   const files = await findPackageFiles(session, answers.drbdPackage)
   const source = planDrbd(servers, answers, report)
-  if (source === '8.4' && servers.some(({ plan }) => plan.role === 'witness')) {
-    report.fail('', 'a witness needs DRBD 9, because DRBD 8.4 has no quorum')
-  }
-
   if (source === undefined) return { answers, drbd: undefined }
 
   const repository = source === 'linbit' ? LINBIT : undefined

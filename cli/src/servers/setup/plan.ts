@@ -64,7 +64,10 @@ export function planInit<S extends SurveyedServer>(
 
   const drbd = drbdSourceOf(servers, answers)
   if (members.length === 2) {
-    report.warn('', 'two servers have no quorum when one fails; add a third, or a small --witness')
+    report.warn(
+      '',
+      'two servers have one coordinator, and replicated volumes stop when its server fails; add a third, or a small --witness',
+    )
   }
 
   const replicas = isSettled ? previous.replicas : Math.min(storage.length, drbd === '8.4' ? 2 : 3)
