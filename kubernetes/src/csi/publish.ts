@@ -27,6 +27,13 @@ const CONCURRENCY = 64
 /** Why a volume must not be attached on a second node; undefined if it may be. */
 export type DualAttachGuard = (volume: Volume) => Promise<string | undefined>
 
+/** Whether the node can open the device. A Ready replica is promoted only once proven current. */
+export function isUsableOn({ status }: Volume, node: string): boolean {
+  const replica = status!.replicas.find((one) => one.node === node)
+  if (replica?.phase !== ReplicaPhase.REPLICA_PHASE_READY) return false
+  return replica.drbdNodeId === undefined || replica.replication?.role === 'Primary'
+}
+
 export function publishHandlers({ api, volumes }: Cluster, guard?: DualAttachGuard): Handlers {
   const queue = createKeyedQueue(CONCURRENCY)
 
@@ -56,12 +63,7 @@ export function publishHandlers({ api, volumes }: Cluster, guard?: DualAttachGua
         return api.volumes.attachVolume({ volume: name, node, sharedMs })
       })
 
-      const isUsable = (item: Volume | undefined) =>
-        item === undefined ||
-        item.status!.replicas.some(
-          (one) => one.node === node && one.phase === ReplicaPhase.REPLICA_PHASE_READY,
-        )
-
+      const isUsable = (item: Volume | undefined) => item === undefined || isUsableOn(item, node)
       const revision = volume?.meta?.resourceVersion
       const settling = { ...volumeWaitTarget(name), revision, isSettled: isUsable }
       if (await waitForResource(volumes, settling, context)) return { publishContext: {} }

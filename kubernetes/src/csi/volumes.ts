@@ -231,10 +231,12 @@ export function volumeWaitTarget(name: string) {
   return {
     kind: 'volume',
     name,
-    problemsOf: ({ status }: Volume) =>
-      status!.replicas
+    problemsOf: ({ status }: Volume) => [
+      ...status!.replicas
         .filter(({ phase }) => phase !== ReplicaPhase.REPLICA_PHASE_READY)
         .map(({ message, node }) => `${node}: ${message || 'not ready yet'}`),
+      ...status!.conditions.filter(({ type }) => type === 'Writable').map(({ message }) => message),
+    ],
   }
 }
 
