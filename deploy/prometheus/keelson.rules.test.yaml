@@ -197,6 +197,19 @@ tests:
               summary: 4 volumes are degraded.
               command: keelson volume list --sort-by phase
 
+  - name: sole copies
+    interval: 1m
+    input_series:
+      - { series: 'keelson_findings{reason="SoleCopyOffline",urgency="now"}', values: "2x10" }
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: KeelsonSoleCopyOffline
+        exp_alerts:
+          - exp_labels: { severity: critical }
+            exp_annotations:
+              summary: 2 volumes wait for the offline node that has their latest writes.
+              command: keelson cluster status
+
   - name: tenants
     interval: 1m
     input_series:

@@ -156,6 +156,13 @@ groups:
         annotations:
           summary: "{{ $value }} volumes are degraded."
           command: keelson volume list --sort-by phase
+      - alert: KeelsonSoleCopyOffline
+        expr: max(keelson_findings{reason="SoleCopyOffline",urgency="now"}) > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $value }} volumes wait for the offline node that has their latest writes."
+          command: keelson cluster status
       - alert: KeelsonResyncStandsStill
         expr: >-
           sum(keelson_resyncs{state="Running"}) > 0 and on ()
@@ -255,7 +262,7 @@ groups:
       # What cluster status and the console list for a person, and no alert above is about.
       - alert: KeelsonNeedsPerson
         expr: >-
-          max by (reason) (keelson_findings{reason!~"ControllerFails|StoreMemberUnwell|AuthorityEnds|HostOffline|HostUnsound|BmcUnusable|PoolUnsound|PoolFull|VolumeFailed|VolumeDegraded|MachineFailed|MachineNotReady|PoolNotReady|QuotaNearlyUsed|BackupMissing|BackupOverdue|BackupDamaged|BackupTargetFailed|ScheduleFailed"}) > 0
+          max by (reason) (keelson_findings{reason!~"ControllerFails|StoreMemberUnwell|AuthorityEnds|HostOffline|HostUnsound|BmcUnusable|PoolUnsound|PoolFull|VolumeFailed|VolumeDegraded|SoleCopyOffline|MachineFailed|MachineNotReady|PoolNotReady|QuotaNearlyUsed|BackupMissing|BackupOverdue|BackupDamaged|BackupTargetFailed|ScheduleFailed"}) > 0
           unless on (reason) keelson_finding_cause_info{cause!=""}
         for: 15m
         labels: { severity: warning }

@@ -70,21 +70,6 @@ it("names the offline node as the cause when a volume's only replica is lost, an
   ])
 })
 
-it.each([
-  [8, ['n0', 'n1'], true],
-  [9, ['n0', 'n1', 'n2'], false],
-] as const)(
-  'warns that manual fencing can discard writes only if the volume has no quorum: DRBD %i',
-  async (drbd, nodes, warns) => {
-    await using cluster = await startCluster({ drbd })
-    await createVm(cluster, volumeOn(...nodes))
-    await powerOff(cluster, 0)
-
-    const [offline] = await cluster.findings()
-    expect(offline!.effect.includes('discards those writes')).toBe(warns)
-  },
-)
-
 it('reports a VM as not Ready while I/O on its disk is frozen', async () => {
   await using cluster = await startCluster()
   await createVm(cluster, volumeOn('n0', 'n1', 'n2'))

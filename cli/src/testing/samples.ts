@@ -77,7 +77,7 @@ export interface ReplicaView {
   readonly peers?: Readonly<Record<string, Partial<PeerState>>>
 }
 
-/** A 20 GiB volume on n1 and n2, in use on n1, with a tiebreaker on n3. */
+/** A 20 GiB volume on n1 and n2, in use on n1, with a diskless client on n3. */
 export function replicatedVolume(
   views: Readonly<Record<string, ReplicaView>> = {},
   status: DeepPartial<Volume>['status'] = {},
@@ -112,7 +112,7 @@ export function replicatedVolume(
         pool: 'fast',
         ...(node === 'n3' && {
           pool: '',
-          role: ReplicaRole.REPLICA_ROLE_TIE_BREAKER,
+          role: ReplicaRole.REPLICA_ROLE_DISKLESS,
           devicePath: '',
           sizeBytes: 0n,
           allocatedBytes: 0n,

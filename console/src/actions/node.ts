@@ -83,7 +83,7 @@ const CONFIRM_OFF: Action<Node> = {
       name: 'reason',
       label: 'How you verified it',
       kind: 'text',
-      hint: 'Make sure that the node is powered off. If it is still running, failover causes split brain.',
+      hint: 'Make sure that the node is powered off. If it is still running, its VMs can run twice.',
     },
   ],
   async run({ meta: { name } }, { reason = '' }, dryRun) {

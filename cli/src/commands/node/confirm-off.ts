@@ -12,10 +12,11 @@ export const confirmOff = defineVerb({
   name: 'confirm-off',
   summary: 'confirm that an unreachable node is powered off, to allow failover (manual fencing)',
   description:
-    'Use this only if the node has no power or its kernel has stopped. A partitioned node may ' +
-    "still be writing, and those writes are discarded. Fails while the node's agent is " +
-    'connected or another node can reach it. The confirmation is cleared when the agent ' +
-    "or one of the node's DRBD devices reconnects.",
+    'Use this only if the node has no power or its kernel has stopped. The guests of a ' +
+    'partitioned node may still be running. No write is given up: a volume whose sole copy is on ' +
+    "the node keeps waiting for it. Fails while the node's agent is connected or another node " +
+    "can reach it. The confirmation is cleared when the agent or one of the node's DRBD " +
+    'devices reconnects.',
   args: { name: argument('name of the node', 'node') },
   flags: {
     reason: text('text', 'note for the record on how you verified that the node is off'),

@@ -1,6 +1,7 @@
 /**
  * `keelson volume attach` and `detach`: choose the node on which a replicated volume is writable.
  */
+
 import {
   AttachVolumeResponse,
   DetachVolumeResponse,
@@ -20,6 +21,7 @@ import {
   waitFlags,
 } from '../../verb/index.ts'
 import { hasCurrentStatus, isReplicated, replicasOf } from './replicas.ts'
+import { whyNotWritable } from './safety.ts'
 import { type VolumeGoal, waitForVolume } from './wait.ts'
 
 /** `volume attach`. */
@@ -105,7 +107,10 @@ function usableOn(node: string): VolumeGoal {
       if (replica === undefined || !hasCurrentStatus(replica)) return false
 
       // An unreplicated volume is usable on its node without promotion.
-      return isReplicated(replica) ? isPrimary(replica) : replica.devicePath !== ''
+      if (!isReplicated(replica)) return replica.devicePath !== ''
+
+      // A primary can be frozen.
+      return isPrimary(replica) && whyNotWritable(volume) === undefined
     },
   }
 }

@@ -1,4 +1,5 @@
 /** Formats a volume's details, replicas and DRBD connections. */
+
 import type { ReplicaMove } from '@keelson/shared/api'
 import {
   ConditionStatus,
@@ -25,17 +26,16 @@ import {
 import { describeConditions, identityFields, lifeFields } from '../../resource/index.ts'
 import { listReplicaLinks, type ReplicaLink } from './links.ts'
 import {
-  formatTiebreaker,
   formatVolumeSource,
   hasCurrentStatus,
   isReplicated,
-  isTiebreaker,
   readyReplicaRatio,
   replicaPhase,
   replicaRole,
   replicasOf,
   volumePhase,
 } from './replicas.ts'
+import { describeSafety, isAlone, soleCopiesOf } from './safety.ts'
 
 /** Describes a volume; `resyncs` are its copies under way, as far as they are known. */
 export function describeVolume(
@@ -55,7 +55,6 @@ export function describeVolume(
     ['Size reached', growing ? exactSize(status.actualSizeBytes) : '', 'warning'],
     ['File system', status?.filesystem ?? ''],
     ['Replicas', `${readyReplicaRatio(volume)} ready`],
-    ['Tie-breaker', formatTiebreaker(volume)],
     ['Class', spec?.storageClass ?? ''],
     ['Pool', spec?.pool ?? ''],
     ['Only on nodes', spec?.nodes.join(', ') ?? ''],
@@ -66,6 +65,7 @@ export function describeVolume(
     ...lifeFields(meta, nowMs),
   ])
   describeConditions(to, status?.conditions ?? [], nowMs)
+  describeSafety(volume, to, nowMs)
   describeReplicas(volume, to, resyncs)
 }
 
@@ -78,7 +78,7 @@ export function describeReplicas(
   const replicas = replicasOf(volume)
   const replicated = replicas.some(isReplicated)
   to.section('Replicas:', (inner) => {
-    inner.table(replicated ? replicatedColumns : plainColumns, replicas)
+    inner.table(replicated ? replicatedColumns(volume) : plainColumns(volume), replicas)
 
     if (replicated) {
       for (const replica of replicas) {
@@ -117,17 +117,21 @@ function drawLinks(links: readonly ReplicaLink[], to: Description): void {
 }
 
 /**
- * The side that no client uses, or both if neither is in use. A replica that is attached, or
- * connected to the node where the volume is attached, has the current data and is never suggested.
+ * The sides whose changes the coordinator would discard: those that are neither attached nor
+ * connected to the attached node. A sole copy has acknowledged writes, so it is suggested only if
+ * the other side is in use.
  */
 function discardable(volume: Volume, nodes: readonly string[]): readonly string[] {
   const attached = volume.status?.attachments.map(({ node }) => node) ?? []
-  const isCurrent = ({ node, replication }: Replica): boolean =>
+  const isInUse = ({ node, replication }: Replica): boolean =>
     attached.includes(node) ||
     !!replication?.peers.some((peer) => isLinked(peer) && attached.includes(peer.node))
 
-  const current = replicasOf(volume).filter(isCurrent)
-  return nodes.filter((node) => !current.some((replica) => replica.node === node))
+  const inUse = replicasOf(volume).filter(isInUse)
+  const unused = nodes.filter((node) => !inUse.some((replica) => replica.node === node))
+  const soleCopies = soleCopiesOf(volume).filter(({ remote }) => !remote)
+  const withoutGrant = unused.filter((node) => !soleCopies.some((copy) => copy.node === node))
+  return withoutGrant.length > 0 ? withoutGrant : unused
 }
 
 /** What is under way or out of the ordinary, and where the volume is used. */
@@ -144,7 +148,7 @@ function replicationFields({ status }: Volume, nowMs: number): Field[] {
   return [
     ['Attached to', attached.join(', ')],
     ['Device', replicas.some(isReplicated) ? distinct(replicas.map((one) => one.devicePath)) : ''],
-    quorumField(heard),
+    quorumField(heard, status.soleCopies.find(isAlone)?.node),
     [
       'Writes suspended',
       suspended
@@ -165,9 +169,11 @@ function replicationFields({ status }: Volume, nowMs: number): Field[] {
   ]
 }
 
-/** Empty where DRBD knows no quorum. */
-function quorumField(heard: readonly Replica[]): Field {
+/** Empty where DRBD knows no quorum. DRBD always reports one on the node that writes alone. */
+function quorumField(heard: readonly Replica[], aloneNode: string | undefined): Field {
   const told = heard.filter(({ replication }) => replication?.quorum !== undefined)
+  if (aloneNode && told.length > 0) return ['Quorum', `not required on ${aloneNode}`, 'warning']
+
   const without = told.filter(({ replication }) => replication?.quorum === false)
   if (without.length === 0) return ['Quorum', told.length === 0 ? '' : 'yes']
   return ['Quorum', `none on ${without.map(({ node }) => node).join(', ')}`, 'bad']
@@ -186,11 +192,11 @@ function comparison(
   return `${found}, ${timeAndAge(finishedAt, nowMs)}`
 }
 
-const plainColumns: readonly Column<Replica>[] = [
+const plainColumns = (volume: Volume): readonly Column<Replica>[] => [
   { title: 'NODE', cell: ({ node }) => node },
   { title: 'POOL', cell: ({ pool }) => pool },
   { title: 'ROLE', cell: replicaRole },
-  { title: 'PHASE', cell: replicaPhase, tone: toneOf },
+  { title: 'PHASE', cell: (replica) => replicaPhase(volume, replica), tone: toneOf },
   { title: 'SIZE', cell: ({ sizeBytes }) => sizeOnceKnown(sizeBytes), right: true },
   { title: 'ALLOCATED', cell: ({ allocatedBytes }) => size(allocatedBytes), right: true },
   { title: 'DEVICE', cell: deviceOf },
@@ -199,11 +205,11 @@ const plainColumns: readonly Column<Replica>[] = [
 ]
 
 /** The device's path is the same everywhere and stands above; messages are long and stand below. */
-const replicatedColumns: readonly Column<Replica>[] = [
+const replicatedColumns = (volume: Volume): readonly Column<Replica>[] => [
   { title: 'NODE', cell: ({ node }) => node },
   { title: 'POOL', cell: ({ pool }) => pool },
   { title: 'ROLE', cell: roles },
-  { title: 'PHASE', cell: replicaPhase, tone: toneOf },
+  { title: 'PHASE', cell: (replica) => replicaPhase(volume, replica), tone: toneOf },
   { title: 'DISK', cell: diskOf, tone: toneOfDisk },
   { title: 'ALLOCATED', cell: ({ allocatedBytes }) => sizeOnceKnown(allocatedBytes), right: true },
   { title: 'ID', cell: ({ drbdNodeId }) => count(drbdNodeId), right: true },
@@ -215,10 +221,7 @@ const replicatedColumns: readonly Column<Replica>[] = [
 
 /** "Diskful/Primary": what it is for, and what it does at present. */
 function roles(replica: Replica): string {
-  const role = replica.replication?.role
-  const present =
-    hasCurrentStatus(replica) && (!isTiebreaker(replica) || role === 'Primary') && role
-
+  const present = hasCurrentStatus(replica) && replica.replication?.role
   return [replicaRole(replica), present].filter(Boolean).join('/')
 }
 

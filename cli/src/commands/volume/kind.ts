@@ -1,16 +1,17 @@
 /** Defines the table columns and detail view of volumes. */
+
 import type { Volume } from '@keelson/shared/api'
 import { distinct, size, toneOf } from '../../output/index.ts'
 import { type Kind, metaColumns } from '../../resource/index.ts'
 import { describeVolume } from './describe.ts'
 import {
   dataReplicas,
-  formatTiebreaker,
   formatVolumeSource,
   readyReplicaRatio,
   replicasOf,
   volumePhase,
 } from './replicas.ts'
+import { soleCopiesOf } from './safety.ts'
 
 /** How volumes are shown. */
 export const volumeKind: Kind<Volume> = {
@@ -25,7 +26,12 @@ export const volumeKind: Kind<Volume> = {
     { title: 'POOL', cell: (volume) => distinct(dataReplicas(volume).map(({ pool }) => pool)) },
     { title: 'CLASS', cell: ({ spec }) => spec?.storageClass ?? '' },
     { title: 'NODES', cell: (volume) => distinct(dataReplicas(volume).map(({ node }) => node)) },
-    { title: 'TIE-BREAKER', cell: formatTiebreaker, wide: true },
+    {
+      title: 'SOLE-COPY',
+      cell: (volume) =>
+        distinct(soleCopiesOf(volume).flatMap(({ node, remote }) => (remote ? [] : node))),
+      wide: true,
+    },
     {
       title: 'ATTACHED',
       cell: ({ status }) => distinct((status?.attachments ?? []).map(({ node }) => node)),

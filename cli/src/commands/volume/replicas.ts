@@ -16,7 +16,8 @@ export function volumePhase(volume: Volume): string {
 }
 
 /** A replica's phase as a word. */
-export function replicaPhase(replica: Replica): string {
+export function replicaPhase(volume: Volume, replica: Replica): string {
+  if (isRetired(volume, replica)) return 'Retired'
   return enumLabel(replicaPhaseToJSON(replica.phase), 'REPLICA_PHASE_')
 }
 
@@ -25,7 +26,7 @@ export function replicaRole({ role }: Replica): string {
   return enumLabel(replicaRoleToJSON(role), 'REPLICA_ROLE_')
 }
 
-/** Copies and witnesses. */
+/** Data replicas and diskless clients. */
 export function replicasOf(volume: Volume): readonly Replica[] {
   return volume.status?.replicas ?? []
 }
@@ -39,17 +40,6 @@ export function dataReplicas(volume: Volume): readonly Replica[] {
 export function readyReplicaRatio(volume: Volume): string {
   const copies = dataReplicas(volume)
   return `${copies.filter(isReady).length}/${copies.length}`
-}
-
-/** "n3" if it votes, "n3 (Unknown)" while it does not. */
-export function formatTiebreaker(volume: Volume): string {
-  const told = replicasOf(volume)
-    .filter(isTiebreaker)
-    .map((replica) =>
-      isReady(replica) ? replica.node : `${replica.node} (${replicaPhase(replica)})`,
-    )
-
-  return told.join(', ')
 }
 
 /** What its data began as a copy of: the name of a snapshot, "image/debian-13", or nothing. */
@@ -67,9 +57,9 @@ export function isReplicated({ drbdNodeId }: Replica): boolean {
   return drbdNodeId !== undefined
 }
 
-/** Whether it only votes. */
-export function isTiebreaker({ role }: Replica): boolean {
-  return role === ReplicaRole.REPLICA_ROLE_TIE_BREAKER
+/** Whether the replica has left the volume, but keeps its data for now. */
+export function isRetired({ status }: Volume, { node, phase }: Replica): boolean {
+  return phase === ReplicaPhase.REPLICA_PHASE_DELETING && !!status?.retiredNodes.includes(node)
 }
 
 function isReady({ phase }: Replica): boolean {

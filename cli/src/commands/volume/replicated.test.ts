@@ -90,10 +90,10 @@ describe('volume show of a replicated volume', () => {
   it('draws each connection once, with resync progress and remaining time', async () => {
     expect(await drawing(copying)).toEqual([
       'Replicas:',
-      '  NODE  POOL  ROLE               PHASE  DISK          ALLOCATED  ID  MINOR  PORT',
-      '  n1    fast  Diskful/Primary    Ready  UpToDate           3GiB   0   1000  7000',
-      '  n2    fast  Diskful/Secondary  Ready  Inconsistent       3GiB   1   1000  7000',
-      '  n3    -     TieBreaker         Ready  Diskless              -   2   1000  7000',
+      '  NODE  POOL  ROLE                PHASE  DISK          ALLOCATED  ID  MINOR  PORT',
+      '  n1    fast  Diskful/Primary     Ready  UpToDate           3GiB   0   1000  7000',
+      '  n2    fast  Diskful/Secondary   Ready  Inconsistent       3GiB   1   1000  7000',
+      '  n3    -     Diskless/Secondary  Ready  Diskless              -   2   1000  7000',
       'Connections:',
       '  n1 ═══▶ n2  copied 62%, 7.5GiB left, 96MiB/s, done in 80s',
       '  n1 ════ n3  Connected',
@@ -154,6 +154,61 @@ describe('volume show of a replicated volume', () => {
     const replicas = [{ ...first!, replication }, ...others]
     const text = await shown({ ...volume, status: { ...volume.status!, replicas } })
     expect(text).toMatch(/^Quorum: +none on n1\nWrites suspended: +on n1 \(quorum\)$/m)
+  })
+})
+
+describe('sole copies and retired replicas', () => {
+  const soleCopies = [{ node: 'n1', grantedAt: new Date(NOW_MS - 120_000), stage: 1 as const }]
+  const [n1, n2] = replicatedVolume().status!.replicas
+  const retiring = replicatedVolume(
+    {},
+    { replicas: [n1!, { ...n2!, phase: 5 }], retiredNodes: ['n2'] },
+  )
+
+  it('shows who writes alone, since when, and which replica may lack its writes', async () => {
+    const cutOff = { n2: { peers: { n1: { ...gone, connection: 'Connecting' } } } }
+    const text = await shown(replicatedVolume(cutOff, { soleCopies }))
+
+    expect(text).toMatch(/^Quorum: +not required on n1$/m)
+    expect(text).toMatch(/^Sole copy: n1, since .*2m.*\n {2}n1 writes without a second disk/m)
+    expect(text).toContain('n2 is not connected to it, and may lack its writes')
+    expect(await shown(replicatedVolume({}, { soleCopies }))).not.toContain('may lack')
+  })
+
+  it('does not suggest discarding the sole copy of a detached volume', async () => {
+    const status = { ...apart.status!, attachments: [], soleCopies }
+    const text = await shown({ ...apart, status })
+
+    expect(text.match(/--discard \w+/g)).toEqual(['--discard n2'])
+  })
+
+  it('tells a retired replica from one that is being deleted', async () => {
+    const text = await shown(retiring)
+
+    expect(text).toContain('Retired:\n  n2 keeps its data until the other replicas are proven')
+    expect(text).toMatch(/^ +n2 +fast +\S+ +Retired /m)
+  })
+
+  it('"volume replica remove" fails if the retired replica rejoins', async () => {
+    cluster.services.volumes = {
+      removeReplica: async () => ({ volume: retiring }),
+      watchVolumes: fakeVolumeWatch([], [[WATCH_TYPE_MODIFIED, replicatedVolume()]]),
+    }
+
+    const { code, stderr } = await cluster.run('volume replica remove data --node n2')
+    expect(code).not.toBe(0)
+    expect(stderr).toContain('the replica on n2 stays')
+  })
+
+  it('"volume attach" keeps waiting for a frozen primary, and says why', async () => {
+    const conditions = [{ type: 'Writable', status: 2 as const, message: 'bring n2 back' }]
+    cluster.services.volumes = {
+      attachVolume: async () => ({ volume: replicatedVolume({}, { conditions }) }),
+      watchVolumes: fakeVolumeWatch([], []),
+    }
+
+    const { code, stderr } = await cluster.run('volume attach data --node n1', { clock: expired })
+    expect([code, stderr]).toEqual([5, expect.stringContaining('bring n2 back')])
   })
 })
 

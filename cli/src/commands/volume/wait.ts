@@ -1,4 +1,5 @@
 /** Waits until a volume is ready, resized or deleted, or meets a custom condition. */
+
 import {
   type Replica,
   ReplicaPhase,
@@ -9,7 +10,8 @@ import {
 import { KeelsonError } from '@keelson/shared/errors'
 import { type Wait, type WaitStatus, waitFor } from '../../client/index.ts'
 import type { Session } from '../../verb/index.ts'
-import { replicaPhase, volumePhase } from './replicas.ts'
+import { isRetired, replicaPhase, volumePhase } from './replicas.ts'
+import { whyNotWritable } from './safety.ts'
 
 /**
  * The condition to wait for: usable on every node, deleted, a size on every node, or a custom one.
@@ -18,7 +20,12 @@ export type VolumeGoal =
   | 'ready'
   | 'gone'
   | { readonly sizeBytes: bigint }
-  | { readonly what: string; readonly isReached: (volume: Volume) => boolean }
+  | {
+      readonly what: string
+      readonly isReached: (volume: Volume) => boolean
+      /** Why it will never be reached. */
+      readonly whyAbandoned?: (volume: Volume) => string | undefined
+    }
 
 /** Waits until the volume has reached `goal`; returns its last state. Raises as `waitFor` does. */
 export async function waitForVolume(
@@ -57,7 +64,13 @@ function verdict(
   }
 
   if (goal === 'ready') return status?.phase === VolumePhase.VOLUME_PHASE_READY ? 'done' : 'waiting'
-  if (typeof goal === 'object' && 'what' in goal) return goal.isReached(volume) ? 'done' : 'waiting'
+
+  if (typeof goal === 'object' && 'what' in goal) {
+    if (goal.isReached(volume)) return 'done'
+
+    const reason = goal.whyAbandoned?.(volume)
+    return reason === undefined ? 'waiting' : new KeelsonError('ABORTED', reason)
+  }
 
   if (spec && spec.sizeBytes < goal.sizeBytes) {
     return new KeelsonError('ABORTED', `growing volume "${meta?.name}" was cancelled`)
@@ -74,15 +87,21 @@ function standing(volume: Volume): WaitStatus {
 
   const each = replicas.map((replica) => {
     // A message that is not an error is transient, or names the holder of the volume.
-    const says = isBad(replica) || replica.message === '' ? '' : ` (${replica.message})`
-    return `${replica.node} ${replicaPhase(replica)}${says}`
+    const note = isRetired(volume, replica)
+      ? 'kept until the others are proven current'
+      : replica.message
+
+    const says = isBad(replica) || note === '' ? '' : ` (${note})`
+    return `${replica.node} ${replicaPhase(volume, replica)}${says}`
+  })
+
+  const problems = replicas.filter(isBad).map((replica) => {
+    const message = replica.message || 'no reason given'
+    return `replica on ${replica.node} is ${replicaPhase(volume, replica)}: ${message}`
   })
 
   return {
     summary: [volumePhase(volume), each.join(', ')].filter((part) => part !== '').join(': '),
-    problems: replicas.filter(isBad).map((replica) => {
-      const message = replica.message || 'no reason given'
-      return `replica on ${replica.node} is ${replicaPhase(replica)}: ${message}`
-    }),
+    problems: problems.concat(whyNotWritable(volume) ?? []),
   }
 }

@@ -196,8 +196,7 @@ const howMany = (next: string, rows: readonly unknown[]) =>
   `${next === '' ? '' : 'the first '}${count(rows.length)}`
 
 function writtenOf({ allocatedBytes, role }: Replica) {
-  if (role === 'TieBreaker') return 'tie-breaker'
-  if (role === 'Diskless') return 'diskless'
+  if (role !== 'Diskful') return 'diskless'
   return <span title={`${count(allocatedBytes)} bytes`}>{bytes(allocatedBytes)}</span>
 }
 

@@ -1,5 +1,12 @@
 /** The detail panel of a volume. */
-import type { Replica, Snapshot, Volume } from '@keelson/shared/model'
+import {
+  isDiskful,
+  isRetired,
+  type Replica,
+  type Snapshot,
+  unreachedSoleCopy,
+  type Volume,
+} from '@keelson/shared/model'
 import { getVolume, listSnapshots, listVirtualMachines } from '@keelson/shared/web'
 import { ActionButtons, SNAPSHOT_ACTIONS, VOLUME_ACTIONS } from '../../actions/index.ts'
 import { Charts } from '../../charts/index.ts'
@@ -10,7 +17,7 @@ import { routeHref } from '../../route.ts'
 import type { StatusLabel } from '../../status-labels.ts'
 import { VolumeBackups } from '../backup/index.ts'
 import { Conditions, Detail, History, NodeLink, PlacementLink } from '../resource-list/index.ts'
-import { DegradedNotice, ResyncNotice } from './notes.tsx'
+import { DegradedNotice, ResyncNotice, SafetyNotices } from './notes.tsx'
 import { volumeStatusLabel, writtenBytes } from './state.tsx'
 import { describeReplicaRole, ReplicaTopology } from './topology.tsx'
 
@@ -35,6 +42,7 @@ function Parts({ of: volume }: { readonly of: Volume }) {
       <ReplicaTopology of={volume} />
       <ResyncNotice of={volume} />
       <DegradedNotice of={volume} />
+      <SafetyNotices of={volume} />
       <Conditions of={status.conditions} />
       <ActionButtons actions={VOLUME_ACTIONS} rows={[volume]} noun="volume" small />
       <Facts
@@ -61,7 +69,7 @@ function Parts({ of: volume }: { readonly of: Volume }) {
           columns={[
             ['Node', ({ node }) => <NodeLink name={node} />, 'name'],
             ['Role', describeReplicaRole],
-            ['State', (replica) => <ReplicaState of={replica} />],
+            ['State', (replica) => <ReplicaState of={replica} volume={volume} />],
             [
               'Written',
               ({ allocatedBytes }) => (allocatedBytes ? bytes(allocatedBytes) : '–'),
@@ -119,13 +127,20 @@ const PHASES: Readonly<Record<Replica['phase'], StatusLabel>> = {
   Deleting: ['work', 'Being removed'],
 }
 
-function ReplicaState({ of: { message, phase, replication } }: { readonly of: Replica }) {
+function replicaStatusLabel(volume: Volume, replica: Replica): StatusLabel {
+  const { phase, replication } = replica
   const disk = replication?.disk ?? ''
-  const [tone, word] =
-    phase === 'Ready' && disk ? (DISKS[disk] ?? ['warn', humanizeName(disk)]) : PHASES[phase]
+  if (isRetired(volume, replica)) return ['hold', 'Retired']
+  if (phase !== 'Ready' || !disk) return PHASES[phase]
 
+  const isCutOff = isDiskful(replica) && unreachedSoleCopy(volume.status.soleCopies ?? [], replica)
+  return isCutOff ? ['warn', 'May lack writes'] : (DISKS[disk] ?? ['warn', humanizeName(disk)])
+}
+
+function ReplicaState({ of: replica, volume }: { readonly of: Replica; readonly volume: Volume }) {
+  const [tone, word] = replicaStatusLabel(volume, replica)
   return (
-    <span title={message}>
+    <span title={replica.message}>
       <State tone={tone}>{word}</State>
     </span>
   )

@@ -1,8 +1,14 @@
-/** Notices about a volume: resync progress, and why it is degraded. */
-import type { Volume } from '@keelson/shared/model'
+/** Notices about a volume: resync progress, sole copies, and why it is degraded. */
+import {
+  describeRetiredNode,
+  describeSoleCopy,
+  isDiskful,
+  isRetired,
+  type Volume,
+} from '@keelson/shared/model'
 import { serverNow } from '@keelson/shared/web'
-import { bytes, countWithNoun, duration, humanizeName } from '../../format.ts'
-import { readyCopies, useResync } from './state.tsx'
+import { ago, bytes, countWithNoun, duration, humanizeName } from '../../format.ts'
+import { isWaiting, readyCopies, useResync } from './state.tsx'
 
 /** The running resync and its expected end. */
 export function ResyncNotice({ of: volume }: { readonly of: Volume }) {
@@ -43,7 +49,10 @@ export function DegradedNotice({ of: volume }: { readonly of: Volume }) {
   )
 
   const ready = readyCopies(volume).length
-  const canWrite = replicas.some((one) => one.phase === 'Ready' && one.replication?.quorum === true)
+  const canWrite =
+    !isWaiting(volume) &&
+    replicas.some((one) => one.phase === 'Ready' && one.replication?.quorum === true)
+
   return (
     <p class="note warn">
       {[...reasons].map((reason) => `${reason.charAt(0).toUpperCase()}${reason.slice(1)}. `)}
@@ -51,5 +60,30 @@ export function DegradedNotice({ of: volume }: { readonly of: Volume }) {
       {phase === 'Degraded' && canWrite && 'Data can be read and written; '}
       {phase === 'Degraded' && `${countWithNoun(ready, 'replica is', 'replicas are')} up to date.`}
     </p>
+  )
+}
+
+/** The nodes that may have writes which other replicas lack, and the replicas that have left. */
+export function SafetyNotices({ of: volume }: { readonly of: Volume }) {
+  const { replicas, retiredNodes = [], soleCopies = [] } = volume.status
+  const isKept = (node: string): boolean =>
+    replicas.some((replica) => replica.node === node && isRetired(volume, replica))
+
+  // The only replica of a volume is its sole copy anyway.
+  const isSingle = volume.spec.replicas === 1 && replicas.filter(isDiskful).length < 2
+  return (
+    <>
+      {(isSingle ? [] : soleCopies).map((copy) => (
+        <p key={copy.node} class="note warn">
+          {copy.remote && copy.node !== '' ? 'Remote writer' : 'Sole copy'}, recorded{' '}
+          {ago(copy.grantedAt)}: {describeSoleCopy(copy, copy.stage === 'Alone')}.
+        </p>
+      ))}
+      {retiredNodes.map((node) => (
+        <p key={node} class="note">
+          Retired replica: {describeRetiredNode(node, isKept(node))}.
+        </p>
+      ))}
+    </>
   )
 }

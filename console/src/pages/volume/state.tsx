@@ -1,5 +1,5 @@
 /** Derives a volume's status label, ready replicas and resync progress. */
-import { isDiskful, type Resync, type Volume } from '@keelson/shared/model'
+import { isDiskful, type Resync, unreachedSoleCopy, type Volume } from '@keelson/shared/model'
 import { State } from '../../components/index.ts'
 import { useResyncs } from '../../data/index.ts'
 import { percent } from '../../format.ts'
@@ -11,6 +11,7 @@ export const readyCopies = ({ status }: Volume) =>
     (one) =>
       isDiskful(one) &&
       one.phase === 'Ready' &&
+      unreachedSoleCopy(status.soleCopies ?? [], one) === undefined &&
       (one.replication === undefined || one.replication.disk === 'UpToDate'),
   )
 
@@ -29,12 +30,13 @@ export function useResync({ meta }: Volume): Resync | undefined {
 export const resyncProgress = ({ spec }: Volume, { remainingBytes }: Resync) =>
   Math.max(0, 1 - remainingBytes / spec.sizeBytes)
 
-export function volumeStatusLabel(volume: Volume): StatusLabel {
-  const { spec, status } = volume
-  if (status.phase === 'Degraded' && readyCopies(volume).length >= spec.replicas) {
-    return ['warn', 'No tie-breaker']
-  }
+/** Whether an attached node cannot write. The condition says why. */
+export const isWaiting = ({ status }: Volume): boolean =>
+  status.conditions.some((one) => one.type === 'Writable' && one.status === 'False')
 
+export function volumeStatusLabel(volume: Volume): StatusLabel {
+  const { status } = volume
+  if (status.phase !== 'Failed' && isWaiting(volume)) return ['bad', 'Cannot write']
   if (status.phase === 'Pending' && status.move?.offline) return ['work', 'Moving offline']
   if (status.phase === 'Ready' && status.move) return ['work', 'Moving']
   return VOLUME_PHASES[status.phase]

@@ -148,6 +148,5 @@ function Box({
 
 /** What a replica is for. */
 export function describeReplicaRole({ role }: Replica): string {
-  if (role === 'Diskful') return 'Data'
-  return role === 'TieBreaker' ? 'Tie-breaker' : 'Diskless'
+  return role === 'Diskful' ? 'Data' : 'Diskless'
 }

@@ -22,6 +22,7 @@ import { nodeFindings } from './nodes.ts'
 import { oldAgentFindings } from './old-agents.ts'
 import { stalledOperationFindings } from './operations.ts'
 import { recoveryFindings } from './recovery.ts'
+import { soleCopyFindings } from './sole-copies.ts'
 import { poolFindings, storageFindings } from './storage.ts'
 import { syncFinding } from './sync.ts'
 import { tenantFindings } from './tenants.ts'
@@ -61,6 +62,7 @@ export function findingsOf(state: StateView, around: ControlPlaneStatus): readon
     ...diverged,
     ...nodeFindings(state),
     clockFinding(state, around),
+    ...soleCopyFindings(state, around.now),
     ...storageFindings(state),
     ...stalledOperationFindings(state),
     ...networkFindings(state),

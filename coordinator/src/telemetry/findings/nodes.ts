@@ -1,7 +1,6 @@
 /** Reports nodes that have hardware faults or deviate from their hardware profile. */
 
 import { CONFORMANT, type Node, plural, SOUND_CONDITION } from '@keelson/shared/model'
-import { volumesAtRiskOn } from '../../kinds/index.ts'
 import {
   replicationAddressProblem,
   replicationPeerNodes,
@@ -11,6 +10,7 @@ import { createCaseFinder, type FindingCase, failedConditionCase } from './cases
 import { type FindingGroup, withCases } from './finding-group.ts'
 import { hardwareCases } from './hardware.ts'
 import { systemDiskFindings } from './hosts.ts'
+import { awaitedSoleCopy } from './sole-copies.ts'
 
 const casesOfNodes = createCaseFinder<Node>((node) => {
   const { meta, status } = node
@@ -122,19 +122,18 @@ export function effectOfOffline(state: StateView, cases: readonly FindingCase[])
 
 function onNodes(state: StateView, cases: readonly FindingCase[]): string {
   const { nodeIndex } = state
-  const atRisk = new Set<string>()
   const volumes = new Set<string>()
   let vmCount = 0
   for (const { subject } of cases) {
     const node = subject.slice(subject.indexOf('/') + 1)
     for (const id of nodeIndex.volumesOn(node)) volumes.add(id)
-    for (const id of volumesAtRiskOn(state, node)) atRisk.add(id)
     vmCount += nodeIndex.vmsOn(node).size
   }
 
   const affected = `${plural(volumes.size, 'volume')} and ${plural(vmCount, 'VM')} are affected`
-  if (atRisk.size === 0) return affected
+  const waiting = [...volumes].filter((id) => awaitedSoleCopy(state, state.volumes.get(id)!))
+  if (waiting.length === 0) return affected
 
-  // Several consequences of this finding suggest the confirmation, so its price is stated here.
-  return `${affected}; a node that is only partitioned can still write to ${plural(atRisk.size, 'volume')} without quorum, and "node confirm-off" discards those writes`
+  // Several consequences of this finding suggest fencing, which does not help these volumes.
+  return `${affected}; ${plural(waiting.length, 'volume')} cannot fail over, even after fencing, because the sole copy is offline`
 }

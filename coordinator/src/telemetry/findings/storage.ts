@@ -1,9 +1,8 @@
-/** Reports risks to data: stale replicas, missing votes, and failing or full pools. */
+/** Reports risks to data: stale or single replicas, and failing or full pools. */
 
 import {
   HAS_SPACE,
   hasUnsavedKey,
-  isDiskful,
   isImageCopy,
   SOUND_CONDITION,
   type StoragePool,
@@ -14,13 +13,13 @@ import {
   createSelection,
   hasUnchosenSingleReplica,
   poolId,
-  replicationProfileOf,
   SINGLE_REPLICA_LABEL,
   type StateView,
 } from '../../state/index.ts'
 import { createCaseFinder, failedConditionCase } from './cases.ts'
 import { type FindingGroup, withCases } from './finding-group.ts'
 import { mixedSectorVolumes, overcommittedPools } from './pool-promises.ts'
+import { awaitedSoleCopy } from './sole-copies.ts'
 
 const casesOfPools = createCaseFinder<StoragePool>((pool) => {
   const { conditions } = pool.status
@@ -39,7 +38,6 @@ export function storageFindings(state: StateView): readonly FindingGroup[] {
   return [
     staleVolumes(state),
     ...poolFindings(state),
-    missingVotes(state),
     singleReplicas(state),
     ...overcommittedPools(state),
     mixedSectorVolumes(state),
@@ -58,7 +56,9 @@ function staleVolumes(state: StateView): FindingGroup {
     isOutage: true,
     cases: degraded(state.volumes).flatMap((volume) => {
       const frozen = whyNoneCurrent(state, volume)
-      if (!frozen) return []
+
+      // An offline sole copy has a finding of its own.
+      if (!frozen || awaitedSoleCopy(state, volume)) return []
 
       return {
         subject: `volume/${volume.meta.name}`,
@@ -66,34 +66,6 @@ function staleVolumes(state: StateView): FindingGroup {
         causes: volumeCauses(volume),
       }
     }),
-  }
-}
-
-const withTwoVotes = createSelection(
-  ({ spec, status: { phase, replicas } }: Volume) =>
-    phase === 'Ready' &&
-    spec.tieBreakerMode !== 'Never' &&
-    replicas.filter(isDiskful).length === 2 &&
-    !replicas.some(({ role }) => role === 'TieBreaker'),
-)
-
-/** Volumes that would use DRBD quorum if a node could hold their tiebreaker. */
-function missingVotes(state: StateView): FindingGroup {
-  const volumes = withTwoVotes(state.volumes).filter(({ spec, status }) => {
-    const policy = state.classes.get(spec.storageClass)?.spec.replication
-    if (policy?.quorum === 'Off' || policy?.tieBreakerMode === 'Never') return false
-    return status.replicas.every(({ node }) => replicationProfileOf(state.nodes.get(node))?.quorum)
-  })
-
-  return {
-    reason: 'NoThirdVote',
-    urgency: 'Soon',
-    one: 'Volume {} has no third vote',
-    many: '{} volumes have no third vote',
-    command: 'keelson node list',
-    cases: volumes.map(({ meta }) => ({ subject: `volume/${meta.name}` })),
-    effect: () =>
-      'failover by quorum needs a third schedulable node or a witness that the placement rules allow',
   }
 }
 

@@ -20,6 +20,7 @@ import {
   suspensionOf,
   totalOwnUsage,
 } from '../../state/index.ts'
+import { volumesWithSoleCopy } from '../findings/index.ts'
 import { auditMetrics } from './audit.ts'
 import { availabilityMetrics } from './availability.ts'
 import { backupMetrics } from './backups.ts'
@@ -313,6 +314,11 @@ function storageMetrics(state: StateView): readonly Metric[] {
       ),
     ),
     gauge('volumes', 'Volumes by phase.', byPhase(state.volumes)),
+    gauge(
+      'volumes_with_sole_copy',
+      'Volumes with two or more replicas whose latest writes may be on one disk.',
+      [{ value: volumesWithSoleCopy(state.volumes).length }],
+    ),
     gauge(
       'replicas',
       'Replicas by phase and DRBD disk state.',

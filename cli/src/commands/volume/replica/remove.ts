@@ -1,5 +1,5 @@
 /** `keelson volume replica remove`: remove a replica from a volume. */
-import { RemoveReplicaResponse, VolumeServiceService } from '@keelson/shared/api'
+import { RemoveReplicaResponse, ReplicaPhase, VolumeServiceService } from '@keelson/shared/api'
 import { outcomeView, requireResponseField, rowView } from '../../../resource/index.ts'
 import {
   argument,
@@ -11,7 +11,7 @@ import {
 } from '../../../verb/index.ts'
 import { waitForOperation } from '../../operation/index.ts'
 import { volumeKind } from '../kind.ts'
-import { replicasOf } from '../replicas.ts'
+import { isRetired, replicasOf } from '../replicas.ts'
 import { type VolumeGoal, waitForVolume } from '../wait.ts'
 
 /** `volume replica remove`. */
@@ -20,6 +20,7 @@ export const remove = defineVerb({
   summary: 'remove a replica from a volume',
   description:
     'Fails for the last healthy replica, and on a node where the volume is in use. ' +
+    'The replica keeps its data until the others are proven current. ' +
     'Snapshots that only this node has are transferred to another replica.',
   args: { name: argument('name of the volume', 'volume') },
   flags: {
@@ -42,15 +43,26 @@ export const remove = defineVerb({
     }
 
     const asked = requireResponseField(response.volume, `volume "${name}"`)
-    const without: VolumeGoal = {
-      what: `rid of its replica on ${node}`,
-      isReached: (now) => replicasOf(now).every((replica) => replica.node !== node),
-    }
-
     const move = asked.status?.move
     if (wait && move?.fromNode === node) await waitForOperation(session, move.operation)
 
-    const volume = wait ? await waitForVolume(session, asked, without) : asked
+    const volume = wait ? await waitForVolume(session, asked, withoutReplicaOn(node)) : asked
     await session.print(rowView(volumeKind, volume, RemoveReplicaResponse.toJSON({ volume })))
   },
 })
+
+function withoutReplicaOn(node: string): VolumeGoal {
+  let wasRetired = false
+
+  return {
+    what: `rid of its replica on ${node}`,
+    isReached: (volume) => replicasOf(volume).every((replica) => replica.node !== node),
+    whyAbandoned(volume) {
+      const replica = replicasOf(volume).find((one) => one.node === node)!
+      wasRetired ||= isRetired(volume, replica)
+
+      if (!wasRetired || replica.phase === ReplicaPhase.REPLICA_PHASE_DELETING) return undefined
+      return `the replica on ${node} stays, because no other is known to have every write`
+    },
+  }
+}

@@ -9,9 +9,8 @@ import { createDraft, type Draft, type StateView } from '../../../state/index.ts
 import type { CommandOf, Decision, ReleasedWorkloads } from '../../common/command.ts'
 import { currentOffConfirmation, findNode } from '../../common/lookup.ts'
 import { refuseInvalid, refuseOccupied } from '../../common/refuse.ts'
-import { dataReplicas } from '../../storage/replica/preconditions.ts'
-import { findSoleCopy } from '../../storage/replica/sole-copies.ts'
 import { isUsedOn } from '../../storage/replica/unreachable-node.ts'
+import { mayFailOver } from '../../vms/vm/failover-candidates.ts'
 import { nodeLossImpact } from './remove-lost.ts'
 import { RETRY_AFTER_POWER_OFF_HINT, refuseStillReplicating } from './still-running.ts'
 
@@ -34,7 +33,7 @@ export function decideConfirmNodeOff(
   refuseStillReachable(state, node)
 
   const draft = createDraft(state, stamp)
-  const released = workloadsReleasedBy(state, name)
+  const released = withVmsThatFailOver(state, name, workloadsReleasedBy(state, name))
   if (currentOffConfirmation(node)) return draft.decision({ name, released })
 
   const { offlineSince = stamp.now } = node.status
@@ -47,6 +46,21 @@ export function decideConfirmNodeOff(
   const message = why === '' ? counts : `${why}; ${counts}`
   draft.event('Normal', 'NodeConfirmedOff', `node/${name}`, message)
   return draft.decision({ name, released })
+}
+
+/** Leaves out the VMs that are stopped, tied to the node or elsewhere, or whose disks must wait. */
+function withVmsThatFailOver(
+  state: StateView,
+  node: string,
+  released: ReleasedWorkloads,
+): ReleasedWorkloads {
+  const machines = released.machines.filter((name) => {
+    const vm = state.virtualMachines.get(name)!
+    const mustWait = vm.status.disks.some(({ volume }) => released.waiting.includes(volume))
+    return vm.status.node === node && mayFailOver(vm) && !mustWait
+  })
+
+  return { ...released, machines }
 }
 
 /**
@@ -87,21 +101,6 @@ function refuseStillReachable(state: StateView, { meta, status }: Node): void {
   }
 
   refuseStillReplicating(state, name)
-}
-
-/**
- * The replicated volumes of which the node may be the sole copy. If it is wrongly confirmed to be
- * off, it keeps writing to them; either way, they wait for its return.
- */
-export function volumesAtRiskOn(state: StateView, node: string): readonly string[] {
-  // Repeating a confirmation puts nothing more at risk.
-  if (currentOffConfirmation(state.nodes.get(node))) return []
-
-  return [...state.nodeIndex.volumesOn(node)].filter((name) => {
-    const volume = state.volumes.get(name)!
-    const soleCopy = findSoleCopy(volume, node)
-    return soleCopy !== undefined && !soleCopy.remote && dataReplicas(volume).length >= 2
-  })
 }
 
 /**

@@ -61,7 +61,7 @@ const vmsOnOfflineNodes = createSelection(
 )
 
 /** Whether an engine has the VM, the VM should run, and its spec lets it leave its node. */
-function mayFailOver(vm: VirtualMachine): boolean {
+export function mayFailOver(vm: VirtualMachine): boolean {
   return vm.status.engine !== undefined && !isHaltedOrDeleted(vm) && !whyTiedToNode(vm)
 }
 
