@@ -22,7 +22,16 @@ export function mayHaveOnlyCopy(world: World, volume: Volume, node: string): boo
 
   // A writer's own disk has whatever it acknowledged, so no doubt remains.
   const complete = completeReplicas(world, volume, node)
-  if (complete.some((other) => isPrimary(world, volume, other))) return false
+  if (complete.some((other) => resourceOn(world, volume, other)?.role === 'Primary')) return false
+
+  // DRBD 8.4 calls a disk that came up alone Consistent. It may have failed under this writer.
+  const isWriter = record.status.attachments?.some((attachment) => attachment.node === node)
+  if (
+    isWriter &&
+    complete.every((other) => resourceOn(world, volume, other)?.disk === 'Consistent')
+  ) {
+    return true
+  }
 
   // A diskless writer may have reached only this node. A write on two disks may be on this one
   // and on a retired one, which no longer connects.
@@ -47,7 +56,7 @@ function completeReplicas(world: World, volume: Volume, without: string): string
   return nodesWithAllWrites(world, volume).filter((node) => node !== without && stays(node))
 }
 
-function isPrimary({ hosts }: World, volume: Volume, node: string): boolean {
+function resourceOn({ hosts }: World, volume: Volume, node: string) {
   const resources = hosts.find(({ name }) => name === node)?.replicated.list() ?? []
-  return resources.some(({ role, uid }) => uid === contentUidOf(volume) && role === 'Primary')
+  return resources.find(({ uid }) => uid === contentUidOf(volume))
 }

@@ -81,7 +81,17 @@ export function createWorld(seed: number, options: WorldOptions = {}): World {
   const clock = createVirtualClock(START_MS)
   const disk = createMemoryDisk()
   const notes: { time: number; text: string }[] = []
-  const log = createLogger({ process: 'coordinator', level: 'silent' })
+  // Controllers and sessions only log an error, also that of a broken invariant.
+  const log = createLogger({
+    process: 'coordinator',
+    level: 'warn',
+    write(line) {
+      const [problem] =
+        /(broken invariants|operations went astray|store is at )[^"]*/.exec(line) ?? []
+      if (problem) world.report(`unsound state: ${problem}`)
+    },
+  })
+
   let terms: Terms | undefined
   let incarnation = 0
   const network = createNetwork({ clock, rng, coordinator: () => terms?.current })

@@ -38,6 +38,8 @@ import { KeelsonError } from '@keelson/shared/errors'
 import type { ControllerStatus } from '@keelson/shared/model'
 import { type ReconcileLoop, type Rng, startReconcileLoop } from '@keelson/shared/runtime'
 import { expiredRecords, TRACKED_KINDS } from '../kinds/index.ts'
+import type { StateView } from '../state/index.ts'
+import type { Change } from '../store/commit/index.ts'
 import { createAssignmentController } from './assignments.ts'
 import { expireAttachments } from './attachments.ts'
 import { createAutoRebalanceController } from './auto-rebalance.ts'
@@ -242,7 +244,13 @@ export function startControllers(options: ControllerOptions): Controllers {
     }
   })
 
+  // A refused attachment may succeed after the volume's next report.
+  const onAwaitedVolumes = createThrottle(clock, AWAITED_VOLUMES_MS, () => carriers.trigger())
+  const isAwaited = ({ id, kind }: Change): boolean =>
+    kind === 'volume' && isAwaitedByVm(pipeline.state, id)
+
   const unsubscribe = pipeline.feed.subscribe(({ changes }) => {
+    if (changes.some(isAwaited)) onAwaitedVolumes.ask()
     if (changes.some(({ kind }) => MOVED_KINDS.has(kind))) rebalance.trigger()
 
     if (changes.some(({ kind, value }) => CARRIED_KINDS.has(kind) || isLetGo(kind, value))) {
@@ -275,9 +283,21 @@ export function startControllers(options: ControllerOptions): Controllers {
     async stop() {
       unsubscribe()
       onNodes.stop()
+      onAwaitedVolumes.stop()
       await Promise.all(loops.map((loop) => loop.stop()))
     },
   }
+}
+
+const AWAITED_VOLUMES_MS = 250
+
+function isAwaitedByVm({ nodeIndex, virtualMachines, volumes }: StateView, name: string): boolean {
+  const attached = volumes.get(name)?.status.attachments?.map(({ node }) => node) ?? []
+  return [...nodeIndex.vmsOf(name)].some((vm) => {
+    const { node, phase, targetNode } = virtualMachines.get(vm)!.status
+    const needed = phase === 'Starting' ? node : targetNode
+    return needed !== '' && !attached.includes(needed)
+  })
 }
 
 /** A node has released an item, for which another node may be waiting. */

@@ -10,6 +10,7 @@ import {
   isDiskful,
   isRetired,
   type Replica,
+  refusedAddress,
   sourceOf,
   type Volume,
   type VolumeVerification,
@@ -115,23 +116,15 @@ function desiredPeer(state: StateView, volume: Volume, own: Replica, peer: Repli
   if (node === own.node) return []
   if (nodeId === undefined || minor === undefined || port === undefined) return []
 
+  // Leaving a peer out would make DRBD forget the blocks that it has missed.
   const record = state.nodes.get(node)
   const isUnusable = record && (!replicationProfileOf(record) || replicationAddressProblem(record))
   const address =
     isUnusable || isRefused(volume, own, peer)
-      ? placeholderAddress(state, own.node, nodeId)
+      ? refusedAddress(state.nodes.get(own.node)?.status.replication?.address ?? '', nodeId)
       : record?.status.replication?.address
 
   return address === undefined ? [] : [{ node, nodeId, address, port, minor, role }]
-}
-
-/**
- * A reserved address (RFC 5737, RFC 6666) for a peer that cannot or must not be reached. Leaving
- * the peer out would make DRBD forget its vote and the blocks that it has missed.
- */
-function placeholderAddress(state: StateView, ownNode: string, peerId: number): string {
-  const isIpv6 = state.nodes.get(ownNode)?.status.replication?.address.includes(':')
-  return `${isIpv6 ? '100::' : '203.0.113.'}${peerId + 1}`
 }
 
 /** Whether a node runs DRBD 9 while its only peer still runs 8.4, which derives its own secret. */

@@ -21,6 +21,7 @@ const OPTION_VALUE = /^[A-Za-z0-9][A-Za-z0-9._:/+-]*$/
  * Each maps to the storage class field that controls it, or to '' if there is none.
  */
 const RESERVED_OPTIONS: Readonly<Record<string, string>> = {
+  'disk.fencing': '',
   'disk.size': '',
   'net.after-sb-0pri': '',
   'net.after-sb-1pri': '',
@@ -34,6 +35,7 @@ const RESERVED_OPTIONS: Readonly<Record<string, string>> = {
   'net.shared-secret': '',
   'options.auto-promote': '',
   'options.on-no-quorum': 'on_no_quorum',
+  'options.quorum-minimum-redundancy': '',
   'options.quorum': 'quorum',
 }
 

@@ -30,6 +30,11 @@ export function withNewEpoch(state: StateView, volume: Volume, onlyNode?: string
   const replicas = volume.status.replicas.map((replica): Replica => {
     if (replica.phase === 'Deleting' || replica.node !== (onlyNode ?? replica.node)) return replica
 
+    // After a restore, the node's first report is compared with the epoch in the backup.
+    if (onlyNode === undefined && state.table('node').get(replica.node)?.awaitsReport) {
+      return replica
+    }
+
     // Use the next generation of the node's desired state as the epoch. No old report can carry
     // that number, not even a report on an earlier replica on the same node.
     const generation = state.generations.get(replica.node)?.generation ?? 0

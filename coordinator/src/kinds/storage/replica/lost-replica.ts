@@ -54,7 +54,13 @@ export function withoutLostReplica(
     return isRetired(original, lost) ? volume : withRetiredNode(volume, node)
   }
 
-  const retiredNodes = unlessEmpty(retiredReplicas(volume).map((replica) => replica.node))
+  // DRBD 8.4 cannot compare a retired replica with its successor, which has the newer data.
+  const comparable =
+    isLimitedToTwoNodes(state, volume) && dataReplicas(volume).some(hasSynced)
+      ? []
+      : retiredReplicas(volume)
+
+  const retiredNodes = unlessEmpty(comparable.map((replica) => replica.node))
   return withUnknownWriter(withStatus(withoutSoleCopy(volume, node), { retiredNodes }), now)
 }
 

@@ -2,7 +2,7 @@
  * The operation that moves a replica. `status.move` is set while it runs.
  *
  *   Copying    the target replica syncs, and does not count yet; can be cancelled
- *   Dropping   the source node deletes its replica
+ *   Dropping   the source replica is retired, and then deleted
  *
  * Snapshots and unreplicated volumes are copied by a transfer (`transfer.ts`). A move without
  * `toNode` takes only snapshots off a node. Healing is a move whose source is offline, and
@@ -84,7 +84,8 @@ export const volumeMove: OperationType<Volume, 'Copying' | 'Dropping'> = {
       Dropping: dropSource,
       Cancelled: cancelMove,
     },
-    Dropping: { Succeeded: finishWhenDropped },
+    // The safety rule brings the source back if the other replicas fail before they are proven.
+    Dropping: { Succeeded: finishWhenDropped, Copying: () => undefined },
   },
   claims,
   waitingFor,

@@ -119,8 +119,8 @@ function isRefusedByEnough(state: StateView, volume: Volume, node: string): bool
 }
 
 /**
- * Two primaries of DRBD 8.4 that have lost each other are both frozen, and cannot reconnect or be
- * demoted by force. Neither has completed a write since, so the detached one fails its pending I/O.
+ * Two primaries of DRBD 8.4 that have lost each other are frozen, and cannot reconnect or be
+ * demoted. Neither has completed a write since, so the detached one fails its pending I/O.
  */
 export function separateFrozenPrimaries(state: StateView, volume: Volume): Volume {
   const { discardingNode, soleCopies } = volume.status
@@ -128,15 +128,19 @@ export function separateFrozenPrimaries(state: StateView, volume: Volume): Volum
   const detached = writers.find(({ stage }) => stage === 'Detaching')
   if (!detached || writers.length < 2 || soleCopies || discardingNode !== undefined) return volume
 
-  const isFrozen = ({ node }: PossibleWriter): boolean => {
-    const replica = findReplica(volume, node)
-    const { disk, suspended = [] } = replica?.replication ?? {}
-    return (
-      !!replica && isFresh(state, replica) && disk === 'UpToDate' && suspended.includes('fencing')
-    )
-  }
+  // The other one cannot write either, because it needs this node's disk.
+  const [own, other] = [detached, writers.find((writer) => writer !== detached)!].map(({ node }) =>
+    findReplica(volume, node),
+  )
 
-  return writers.every(isFrozen) ? withStatus(volume, { discardingNode: detached.node }) : volume
+  const isComplete = (replica: Replica | undefined): boolean =>
+    replica !== undefined && isFresh(state, replica) && replica.replication?.disk === 'UpToDate'
+
+  const isFrozen = isComplete(own) && own?.replication?.suspended.includes('fencing')
+
+  return isFrozen && isComplete(other)
+    ? withStatus(volume, { discardingNode: detached.node })
+    : volume
 }
 
 /** Lets an attached node write once no other may, and it is proven to read current data. */
