@@ -36,7 +36,7 @@ export interface NodeSpec {
   readonly profile: string
   /** Taints, which repel VMs and replicas that do not tolerate them. */
   readonly taints?: readonly Taint[]
-  /** Whether the node only holds DRBD tiebreakers: no VMs, data replicas or NAT gateways. */
+  /** Whether the node only votes in etcd: it gets no VMs, replicas or NAT gateways. */
   readonly witness?: boolean
 }
 

@@ -171,7 +171,7 @@ export interface VolumeDemand {
   readonly rules: PlacementRules
   /** Rules for spreading replicas over failure domains, in addition to the class's rule. */
   readonly replicaRules: readonly ReplicaRule[]
-  /** Whether it gets a tie-breaker. */
+  /** Ignored: volumes have no tiebreakers. */
   readonly tieBreakerMode: TieBreakerMode
   /** Tenant that pays for it; empty for no tenant. */
   readonly tenant: string

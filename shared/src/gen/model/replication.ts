@@ -9,7 +9,7 @@ export type QuorumMode = 'Auto' | 'Majority' | 'Off'
 /** What happens to writes without quorum. */
 export type NoQuorumPolicy = 'SuspendIO' | 'IOError'
 
-/** Whether a replicated volume gets a diskless tie-breaker for quorum. */
+/** Accepted from older clients and manifests, and ignored: volumes have no tiebreakers. */
 export type TieBreakerMode = 'Auto' | 'Never'
 
 /** State of a resync. */
@@ -30,7 +30,7 @@ export interface ReplicationPolicy {
   readonly onNoQuorum?: NoQuorumPolicy
   /** Options of DRBD by section and name, such as "net.ping-int"; checked by the nodes' own tools. */
   readonly options?: Readonly<Record<string, string>>
-  /** Whether volumes get a tie-breaker unless they say otherwise. */
+  /** Ignored: volumes have no tiebreakers. */
   readonly tieBreakerMode?: TieBreakerMode
 }
 
@@ -77,7 +77,7 @@ export interface NodeReplication {
   readonly toolsVersion: string
   /** Maximum number of diskful replicas per volume. */
   readonly maximumReplicas: number
-  /** Whether quorum, tie-breakers and diskless clients are supported. */
+  /** Whether quorum and diskless clients are supported. */
   readonly quorum: boolean
   /** What is limited on this node, and why. */
   readonly limits: readonly string[]

@@ -39,7 +39,7 @@ export interface VolumeSpec {
   readonly rules?: PlacementRules
   /** Rules for spreading replicas over failure domains, in addition to the class's rule. */
   readonly replicaRules?: readonly ReplicaRule[]
-  /** Whether it gets a tie-breaker. */
+  /** Ignored: volumes have no tiebreakers. */
   readonly tieBreakerMode?: TieBreakerMode
   /** Image to create the volume from; optional. */
   readonly image?: string
@@ -49,7 +49,7 @@ export interface VolumeSpec {
   readonly encrypted?: boolean
 }
 
-/** A replica or tie-breaker of a volume on one node. */
+/** A data replica or diskless client of a volume on one node. */
 export interface Replica {
   /** Node. */
   readonly node: string
@@ -150,7 +150,7 @@ export interface VolumeStatus {
   readonly phase: VolumePhase
   /** "Ready" and its reason. */
   readonly conditions: readonly Condition[]
-  /** Replicas and tie-breakers, in order of creation. */
+  /** Data replicas and diskless clients, in order of creation. */
   readonly replicas: readonly Replica[]
   /** Size every replica has reached, in bytes; below spec.size_bytes while growing. */
   readonly actualSizeBytes: number

@@ -317,7 +317,7 @@ export interface ClusterShutdown {
 
 /** The worst outcome if any one online node failed now. */
 export interface FailureTolerance {
-  /** Whether every volume keeps an up-to-date replica and its quorum. */
+  /** Whether every volume stays writable, or keeps a replica that is known to have every write. */
   data:
     | Tolerance
     | undefined;

@@ -240,7 +240,7 @@ export interface NodeSpec {
   profile: string;
   /** Taints, which repel VMs and replicas that do not tolerate them. */
   taints: Taint[];
-  /** Whether the node only holds DRBD tiebreakers: no VMs, data replicas or NAT gateways. */
+  /** Whether the node only votes in etcd: it gets no VMs, replicas or NAT gateways. */
   witness?: boolean | undefined;
 }
 

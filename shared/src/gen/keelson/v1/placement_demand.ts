@@ -668,7 +668,7 @@ export interface VolumeDemand {
     | undefined;
   /** Rules for spreading replicas over failure domains, in addition to the class's rule. */
   replicaRules: ReplicaRule[];
-  /** Whether it gets a tie-breaker. */
+  /** Ignored: volumes have no tiebreakers. */
   tieBreakerMode: TieBreakerMode;
   /** Tenant that pays for it; empty for no tenant. */
   tenant: string;

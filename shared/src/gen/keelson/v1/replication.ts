@@ -90,7 +90,7 @@ export function replicationProtocolToJSON(object: ReplicationProtocol): string {
 export const QuorumMode = {
   /** QUORUM_MODE_UNSPECIFIED - Not set: AUTO. */
   QUORUM_MODE_UNSPECIFIED: 0,
-  /** QUORUM_MODE_AUTO - Required with three or more voting replicas. */
+  /** QUORUM_MODE_AUTO - Required with two or more data replicas. */
   QUORUM_MODE_AUTO: 1,
   /** QUORUM_MODE_MAJORITY - Always required; nodes whose DRBD lacks quorum support are rejected. */
   QUORUM_MODE_MAJORITY: 2,
@@ -198,13 +198,13 @@ export function noQuorumPolicyToJSON(object: NoQuorumPolicy): string {
   }
 }
 
-/** Whether a replicated volume gets a diskless tie-breaker for quorum. */
+/** Accepted from older clients and manifests, and ignored: volumes have no tiebreakers. */
 export const TieBreakerMode = {
   /** TIE_BREAKER_MODE_UNSPECIFIED - Defaults to AUTO. */
   TIE_BREAKER_MODE_UNSPECIFIED: 0,
-  /** TIE_BREAKER_MODE_AUTO - One, where the number of diskful replicas is even. */
+  /** TIE_BREAKER_MODE_AUTO - Has no effect. */
   TIE_BREAKER_MODE_AUTO: 1,
-  /** TIE_BREAKER_MODE_NEVER - None. */
+  /** TIE_BREAKER_MODE_NEVER - Has no effect. */
   TIE_BREAKER_MODE_NEVER: 2,
   UNRECOGNIZED: -1,
 } as const;
@@ -398,7 +398,7 @@ export interface ReplicationPolicy {
   onNoQuorum: NoQuorumPolicy;
   /** Options of DRBD by section and name, such as "net.ping-int"; checked by the nodes' own tools. */
   options: { [key: string]: string };
-  /** Whether volumes get a tie-breaker unless they say otherwise. */
+  /** Ignored: volumes have no tiebreakers. */
   tieBreakerMode: TieBreakerMode;
 }
 
@@ -452,7 +452,7 @@ export interface NodeReplication {
   toolsVersion: string;
   /** Maximum number of diskful replicas per volume. */
   maximumReplicas: number;
-  /** Whether quorum, tie-breakers and diskless clients are supported. */
+  /** Whether quorum and diskless clients are supported. */
   quorum: boolean;
   /** What is limited on this node, and why. */
   limits: string[];

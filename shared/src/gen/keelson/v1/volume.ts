@@ -124,7 +124,7 @@ export const ReplicaRole = {
   REPLICA_ROLE_DISKFUL: 1,
   /** REPLICA_ROLE_DISKLESS - Reaches the data over the network. */
   REPLICA_ROLE_DISKLESS: 2,
-  /** REPLICA_ROLE_TIE_BREAKER - Holds no data and only votes. */
+  /** REPLICA_ROLE_TIE_BREAKER - Never set: volumes have no tiebreakers. */
   REPLICA_ROLE_TIE_BREAKER: 3,
   UNRECOGNIZED: -1,
 } as const;
@@ -352,7 +352,7 @@ export interface VolumeSpec {
     | undefined;
   /** Rules for spreading replicas over failure domains, in addition to the class's rule. */
   replicaRules: ReplicaRule[];
-  /** Whether it gets a tie-breaker. */
+  /** Ignored: volumes have no tiebreakers. */
   tieBreakerMode: TieBreakerMode;
   /** Image to create the volume from; optional. */
   image?:
@@ -372,7 +372,7 @@ export interface VolumeStatus {
   phase: VolumePhase;
   /** "Ready" and its reason. */
   conditions: Condition[];
-  /** Replicas and tie-breakers, in order of creation. */
+  /** Data replicas and diskless clients, in order of creation. */
   replicas: Replica[];
   /** Size every replica has reached, in bytes; below spec.size_bytes while growing. */
   actualSizeBytes: bigint;
@@ -486,7 +486,7 @@ export interface ReplicaMove {
   offline?: boolean | undefined;
 }
 
-/** A replica or tie-breaker of a volume on one node. */
+/** A data replica or diskless client of a volume on one node. */
 export interface Replica {
   /** Node. */
   node: string;
