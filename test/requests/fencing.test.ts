@@ -210,17 +210,34 @@ describe('automatic fencing', () => {
     expect([...scene.off]).toEqual([home])
   })
 
-  it('spares a node that may have written while its peer was offline too', async () => {
+  it('spares a node that was granted a sole copy while its peer was offline', async () => {
+    await using scene = await startScene(6)
+    const { cluster, home, peer } = scene
+    scene.addFencer()
+    scene.hang(peer)
+    await cluster.wait(30)
+    expect(cluster.state.volumes.get('web-root')!.status.soleCopies).toMatchObject([{ node: home }])
+
+    scene.hang(home)
+    await cluster.wait(10)
+    await cluster.connect(cluster.agents.filter(({ node }) => node === peer))
+    await cluster.wait(30)
+    expect([...scene.off]).toEqual([])
+    expect(scene.power(home)!.notFencedReason).toContain('known to be up to date')
+  })
+
+  it('fences a node that went offline with its peer, since it could not write alone', async () => {
     await using scene = await startScene(6)
     const { cluster, home, peer } = scene
     scene.addFencer()
     for (const agent of cluster.agents.slice(0, 2)) agent.disconnect()
     await cluster.wait(30)
+    expect([...scene.off]).toEqual([])
+
     scene.hang(home)
     await cluster.connect(cluster.agents.filter(({ node }) => node === peer))
     await cluster.wait(30)
-    expect([...scene.off]).toEqual([])
-    expect(scene.power(home)!.notFencedReason).toContain('known to be up to date')
+    expect([...scene.off]).toEqual([home])
   })
 
   it('fences one node at a time', async () => {
@@ -412,7 +429,7 @@ describe('the prediction of whether a VM can fail over', () => {
     expect(await verdict(cluster)).toMatchObject({ automatic: false, reason: 'NoCapacity' })
   })
 
-  it('relies on DRBD quorum while the other voters are online', async () => {
+  it('relies on DRBD quorum while the other replicas are online', async () => {
     await using cluster = await startCluster({ capabilities: ['machine-watchdog'] })
     await delayHealing(cluster)
     await cluster.call('CreateVirtualMachine', vm('web', disksOn('n0', 'n1', 'n2')))
@@ -422,6 +439,9 @@ describe('the prediction of whether a VM can fail over', () => {
     const home = cluster.state.virtualMachines.get('web')!.status.node
     cluster.agents.find(({ node }) => node !== home)!.disconnect()
     await cluster.wait(10)
-    expect(await verdict(cluster)).toMatchObject({ automatic: false, reason: 'NoFencing' })
+    expect(await verdict(cluster)).toMatchObject({
+      automatic: false,
+      message: expect.stringContaining('too few replicas left'),
+    })
   })
 })

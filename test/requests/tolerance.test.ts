@@ -7,6 +7,7 @@ import {
   controlPlaneBlockers,
   failureTolerance,
 } from '../../coordinator/src/kinds/index.ts'
+import { fleetView, placedRules, verifyLoss } from '../../coordinator/src/placement/index.ts'
 import { helloOf } from '../../coordinator/src/testing/index.ts'
 import { startCluster, type TestCluster } from './cluster.ts'
 import { vm } from './examples.ts'
@@ -18,8 +19,12 @@ function planeOn(servers: readonly string[], down = ''): ControlPlane {
   return { coordinators: members, voters: members }
 }
 
-async function createVm(cluster: TestCluster, nodes: readonly string[]): Promise<string> {
-  const spec = { sizeBytes: 2 ** 20, replicas: nodes.length, nodes }
+async function createVm(
+  cluster: TestCluster,
+  nodes: readonly string[],
+  fields: object = {},
+): Promise<string> {
+  const spec = { sizeBytes: 2 ** 20, replicas: nodes.length, nodes, ...fields }
   await cluster.call(
     'CreateVirtualMachine',
     vm('web', { disks: [{ name: 'root', newVolume: { spec } }] }),
@@ -32,8 +37,15 @@ async function createVm(cluster: TestCluster, nodes: readonly string[]): Promise
 function verdicts({ state }: TestCluster, plane = planeOn(NODES)): readonly string[] {
   const { controlPlane, data, vms }: FailureTolerance = failureTolerance(state, plane)!
   return [data, vms, controlPlane].map(({ gaps, outcome }) =>
-    [outcome, ...gaps.map(({ reason }) => reason)].join(' '),
+    [outcome, ...gaps.map(({ reason }) => reason).sort()].join(' '),
   )
+}
+
+/** The nodes whose loss `placement verify` says is not survived. */
+function unsurvivedLosses({ state }: TestCluster): readonly string[] {
+  const view = fleetView(state)
+  const { checks } = verifyLoss(view.fleet, placedRules(view), '')
+  return checks.filter(({ holds }) => !holds).flatMap(({ domains }) => domains)
 }
 
 it("reports that the cluster survives a node's loss only if the other nodes have quorum, capacity and a control plane", async () => {
@@ -51,8 +63,8 @@ it("reports that the cluster survives a node's loss only if the other nodes have
   cluster.agents.find(({ node }) => node === others[0])!.disconnect()
   await cluster.wait(10)
   expect(verdicts(cluster, planeOn(NODES, others[0]))).toEqual([
-    'Stops NoVolumeQuorum',
-    'Stops NotReplicated',
+    'Stops NoVolumeQuorum WaitsForCoordinator',
+    'Stops NoVolumeQuorum WaitsForCoordinator',
     'Stops NoEtcdQuorum',
   ])
   expect(controlPlaneBlockers(cluster.state, planeOn(NODES), home)).toEqual([
@@ -62,6 +74,65 @@ it("reports that the cluster survives a node's loss only if the other nodes have
   // A late probe of the node's own member must not make the reboot look harmless.
   expect(controlPlaneBlockers(cluster.state, planeOn(NODES, home), home)).toHaveLength(1)
   expect(controlPlaneBlockers(cluster.state, planeOn([home]), home)).toEqual([])
+})
+
+it.each([9, 8] as const)(
+  'says that the writer of a pair freezes if its peer takes the control plane along, on DRBD %i',
+  async (drbd) => {
+    await using cluster = await startCluster({ capabilities: ['machine-watchdog'], drbd })
+    const peer = (await createVm(cluster, ['n0', 'n1'])) === 'n0' ? 'n1' : 'n0'
+    const failover = drbd === 9 ? 'Survives' : 'Manual NoFencing'
+    expect(verdicts(cluster)).toEqual(['Survives', failover, 'Survives'])
+    expect(verdicts(cluster, planeOn(['n2'])).slice(0, 2)).toEqual(['Survives', failover])
+
+    const [data, vms] = verdicts(cluster, planeOn([peer]))
+    expect(data).toBe('Stops WaitsForCoordinator')
+    expect(vms).toMatch(/^Stops .*WaitsForCoordinator/)
+  },
+)
+
+it('says that three replicas in sync need no coordinator to lose a peer', async () => {
+  await using cluster = await startCluster({ capabilities: ['machine-watchdog'] })
+  const home = await createVm(cluster, NODES)
+  const peer = NODES.find((node) => node !== home)!
+  expect(verdicts(cluster, planeOn([peer])).slice(0, 2)).toEqual(['Survives', 'Survives'])
+})
+
+it.each([{ quorum: 'QUORUM_MODE_OFF' }, { protocol: 'REPLICATION_PROTOCOL_A' }])(
+  'promises no failover with %j',
+  async (replication) => {
+    await using cluster = await startCluster({ capabilities: ['machine-watchdog'] })
+    await cluster.call('CreateStorageClass', { name: 'fast', spec: { replication } })
+    const home = await createVm(cluster, NODES, { storageClass: 'fast' })
+
+    expect(verdicts(cluster).slice(0, 2)).toEqual(['Stops SoleCopy', 'Stops SoleCopy'])
+    expect(unsurvivedLosses(cluster)).toEqual([home])
+  },
+)
+
+it('counts neither a replaced replica nor its node once healing has finished', async () => {
+  await using cluster = await startCluster({ capabilities: ['machine-watchdog'], nodeCount: 4 })
+  const home = await createVm(cluster, [], { replicas: 3 })
+  const replicas = () => cluster.state.volumes.get('web-root')!.status.replicas
+  const dead = replicas().find(({ node }) => node !== home)!.node
+
+  for (const agent of cluster.agents) {
+    if (agent.node === dead) agent.disconnect()
+    else agent.losePeer(dead)
+  }
+
+  await cluster.wait(10)
+  expect(unsurvivedLosses(cluster)).toContain(home)
+
+  await cluster.call('UpdateSettings', { values: { 'replication.heal-after': '1m' } })
+  await cluster.wait(120)
+  expect(
+    replicas()
+      .map(({ phase }) => phase)
+      .sort(),
+  ).toEqual(['Deleting', 'Ready', 'Ready', 'Ready'])
+  expect(unsurvivedLosses(cluster)).toEqual([])
+  expect(verdicts(cluster).slice(0, 2)).toEqual(['Survives', 'Survives'])
 })
 
 it.each([

@@ -7,14 +7,11 @@ import { EXTERNAL, network, vm } from './examples.ts'
 const MEMBERS = ['n0', 'n1', 'n2'].map((server) => ({ address: server, server, isDown: false }))
 const PLANE = { coordinators: MEMBERS, voters: MEMBERS }
 
-it('a witness node votes, but provides no capacity', async () => {
+it('a witness node provides no capacity, and a pair of replicas does not need it', async () => {
   await using cluster = await startCluster({ capabilities: ['machine-watchdog'], nodeCount: 3 })
   const { call, state, wait } = cluster
   const outcomes = (): readonly string[] =>
     Object.values(failureTolerance(state, PLANE)!).map(({ outcome }) => outcome)
-
-  const reasons = async (): Promise<readonly string[]> =>
-    (await cluster.findings()).map(({ reason }) => reason)
 
   expect(outcomes()).toEqual(['Empty', 'Empty', 'Survives'])
   expect(failureTolerance(state, PLANE)).toBe(failureTolerance(state, PLANE))
@@ -30,12 +27,10 @@ it('a witness node votes, but provides no capacity', async () => {
   const disks = [{ name: 'root', newVolume: { spec: { sizeBytes: 2 ** 20, replicas: 2 } } }]
   await call('CreateVirtualMachine', vm('web', { disks }))
   await wait(15)
-  expect(await reasons()).toContain('NoThirdVote')
-  expect(outcomes()).toEqual(['Survives', 'Manual', 'Survives'])
+  expect(outcomes()).toEqual(['Survives', 'Survives', 'Survives'])
   await call('UpdateNode', { name: 'n2', schedulable: true })
   await wait(25)
-  expect(await reasons()).not.toContain('NoThirdVote')
-  expect(outcomes()).toEqual(['Survives', 'Survives', 'Survives'])
+  expect([...state.nodeIndex.volumesOn('n2')]).toEqual([])
 
   await expect(call('MoveVirtualMachine', { name: 'web', toNode: 'n2' })).rejects.toMatchObject({
     reason: 'not-placeable',

@@ -51,6 +51,7 @@ function rebuildVolume(
   const poolsAfterRebuild = [...volume.pools]
   const stayingPools = volume.pools.filter((pool) => !leaving.includes(pool))
   const replicaNodes = stayingPools.map((pool) => fleet.poolNode[pool]!).filter(isUp)
+  const leavingNodes = leaving.map((pool) => fleet.poolNode[pool]!).filter(isUp)
 
   const newPoolNames: string[] = []
   let missingCount = 0
@@ -58,7 +59,7 @@ function rebuildVolume(
     const oldNode = fleet.poolNode[oldPool]!
     if (isUp(oldNode) || leaving.includes(oldPool)) continue
 
-    const targetPool = finder.find(volume, constraints, replicaNodes)
+    const targetPool = finder.find(volume, constraints, [...replicaNodes, ...leavingNodes])
     if (targetPool < 0) {
       missingCount++
       continue

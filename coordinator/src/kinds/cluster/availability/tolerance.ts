@@ -13,20 +13,20 @@ import {
   wasCompleted,
 } from '@keelson/shared/model'
 import { fleetView, placedRules, verifyLoss } from '../../../placement/index.ts'
-import { canProveWritesWithout, needsQuorum, type StateView } from '../../../state/index.ts'
+import { type StateView, stayingReplicas } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
 import { whyVolumeUnavailable } from '../../common/volume-outage.ts'
 import { isImageCopy } from '../../storage/image-copy/index.ts'
 import { isVmDown } from '../../vms/vm/outage.ts'
 import { needsPlacement } from '../../vms/vm/phase.ts'
 import { verdictOnLoss } from '../fencing/failover.ts'
-import { hasSurvivor } from '../fencing/policy.ts'
 import {
   type ControlPlane,
   kubernetesOutages,
   kubernetesVoters,
   outagesWithout,
 } from '../node/control-plane.ts'
+import { type NodeLoss, whyVolumeStops } from './volume-loss.ts'
 
 /** The evaluation visits every VM and volume on the main thread. */
 const MAX_NODES = 200
@@ -47,7 +47,18 @@ const CAUSES = {
     'fewer than two copies are online, although the volume is replicated',
     'healing copies it to the other replicas if they have space, or delete it',
   ],
-  NoVolumeQuorum: ['DRBD would lose quorum', 'bring back or add a replica or tiebreaker'],
+  SoleCopy: [
+    'the newest writes may be only on the node that uses the volume',
+    'see "keelson volume show"; with quorum off or protocol A, this lasts while it is in use',
+  ],
+  NoVolumeQuorum: [
+    'too few replicas would be left to prove that they have every write',
+    'bring the offline nodes back, or wait for the resync',
+  ],
+  WaitsForCoordinator: [
+    'writes would freeze until a coordinator allows fewer replicas, but the control plane fails too',
+    'make the control plane highly available, or keep three replicas in sync',
+  ],
   NotMovable: ['pinned, blocked from eviction or not yet started', 'see "keelson vm show"'],
   NotReplicated: ['no disks that stay available on another node', 'replicate all disks'],
   NoCapacity: ['no other node fits', 'see "keelson placement verify --failure-domain node"'],
@@ -94,7 +105,10 @@ function evaluate(state: StateView, plane: ControlPlane): FailureTolerance {
   const hasData = state.volumes.sortedIds().some((name) => !isImageCopy(name))
   const hasPlacedVms = [...state.virtualMachines.values()].some(({ status }) => status.node !== '')
   const capacityFailures = workloadsWithoutFailoverCapacity(state)
-  const onlineNodes = state.nodes.sortedIds().filter((node) => isOnline(state, node))
+  const losses = state.nodes
+    .sortedIds()
+    .filter((node) => isOnline(state, node))
+    .map((node) => lossOf(plane, [node]))
 
   // An exposure is an outage that one failure would cause, with its reason and remedy.
   const controlPlaneExposures = controlPlaneOutagesByServer(state, plane)
@@ -109,12 +123,15 @@ function evaluate(state: StateView, plane: ControlPlane): FailureTolerance {
 
   const volumeExposures = withAlreadyDown(
     unavailableVolumes(state),
-    onlineNodes.flatMap((node) => exposedVolumes(state, node)),
+    losses.flatMap((loss) => exposedVolumes(state, loss)),
   )
 
   const vmExposures = withAlreadyDown(
     unavailableVms(state),
-    onlineNodes.flatMap((node) => exposedVms(state, plane, [node], capacityFailures)),
+    losses.flatMap((loss) => [
+      ...exposedVms(state, loss, capacityFailures),
+      ...frozenVms(state, loss),
+    ]),
   )
 
   return {
@@ -126,6 +143,10 @@ function evaluate(state: StateView, plane: ControlPlane): FailureTolerance {
     controlPlane: summarize(controlPlaneExposures),
     ...(kubernetesEtcdVoters.length > 0 && { kubernetes: summarize(kubernetesExposures) }),
   }
+}
+
+function lossOf(plane: ControlPlane, nodes: readonly string[]): NodeLoss {
+  return { nodes, keepsControlPlane: outagesWithout(plane, nodes).length === 0 }
 }
 
 /** The workloads that would fit on no other node after the loss of their own node. */
@@ -249,7 +270,8 @@ function vmsLeftDownByLoss(
     .map((name) => `vm/${name}`)
 
   const noCapacityFailures: readonly Impact[] = []
-  return withAlreadyDown(alreadyDown, exposedVms(state, plane, onlineNodes, noCapacityFailures))
+  const loss = lossOf(plane, onlineNodes)
+  return withAlreadyDown(alreadyDown, exposedVms(state, loss, noCapacityFailures))
 }
 
 function isTooLarge({ nodes, virtualMachines, volumes }: StateView): boolean {
@@ -268,12 +290,26 @@ function needsManualFencing({ reason }: Cause): boolean {
   return reason === 'NoFencing'
 }
 
-/** The volumes that would become unavailable if the node failed, each with the reason. */
-function exposedVolumes(state: StateView, node: string): readonly Exposure[] {
-  return [...state.nodeIndex.volumesOn(node)].flatMap((name) => {
-    const reason = whyUnavailable(state, name, node)
-    return reason ? exposure(`volume/${name}`, reason) : []
-  })
+/** The volumes that would become unavailable if the nodes failed, each with the reason. */
+function exposedVolumes(state: StateView, loss: NodeLoss): readonly Exposure[] {
+  return loss.nodes
+    .flatMap((node) => [...state.nodeIndex.volumesOn(node)])
+    .flatMap((name) => {
+      const reason = whyUnavailable(state, name, loss)
+      return reason ? exposure(`volume/${name}`, reason) : []
+    })
+}
+
+/** The VMs on other nodes whose writes would freeze until the control plane returns. */
+function frozenVms(state: StateView, loss: NodeLoss): readonly Exposure[] {
+  if (loss.keepsControlPlane) return []
+
+  const isFrozen = ({ volume }: { readonly volume: string }): boolean =>
+    whyUnavailable(state, volume, loss) === 'WaitsForCoordinator'
+
+  return [...state.virtualMachines.values()]
+    .filter(({ status }) => status.disks.some(isFrozen))
+    .map(({ meta }) => exposure(`vm/${meta.name}`, 'WaitsForCoordinator'))
 }
 
 /** The snapshots that one failure would take away, although their volume would survive it. */
@@ -292,38 +328,26 @@ function exposedSnapshots(state: StateView, volumes: readonly Exposure[]): reado
   })
 }
 
-/**
- * Why the named volume would become unavailable if `node` failed: it would lose its last up-to-date
- * replica, or its DRBD quorum. Returns undefined if the volume would stay available.
- */
-function whyUnavailable(state: StateView, name: string, node: string): Reason | undefined {
+/** Why the named volume would become unavailable; undefined if it would not, or need not last. */
+function whyUnavailable(state: StateView, name: string, loss: NodeLoss): Reason | undefined {
   const volume = state.volumes.get(name)
   // A cached image is downloaded again when it is needed.
   if (!volume || isImageCopy(name) || volume.meta.deletionRequestedAt !== undefined) {
     return undefined
   }
 
-  const diskful = volume.status.replicas.filter(isDiskful)
-  if (diskful.some((replica) => replica.node === node) && !hasSurvivor(state, volume, node)) {
-    return diskful.length === 1 ? 'SingleReplica' : 'NoCurrentReplica'
-  }
-
-  return needsQuorum(state, volume) && !canProveWritesWithout(state, volume, [node])
-    ? 'NoVolumeQuorum'
-    : undefined
+  return whyVolumeStops(state, volume, loss)
 }
 
 /**
- * The VMs on `lostNodes` that would not restart automatically if those nodes failed together, each
- * with the reason. `capacityFailures` lists the workloads that would fit on no other node.
+ * The VMs on the lost nodes that would not restart automatically, each with the reason.
+ * `capacityFailures` lists the workloads that would fit on no other node.
  */
 function exposedVms(
   state: StateView,
-  plane: ControlPlane,
-  lostNodes: readonly string[],
+  loss: NodeLoss,
   capacityFailures: readonly Impact[],
 ): readonly Exposure[] {
-  const controlPlaneSurvives = outagesWithout(plane, lostNodes).length === 0
   const withoutCapacity = new Set(capacityFailures.map(({ subject }) => subject))
 
   /** Why the VM would not fail over from the node; undefined if it would, or does not need to. */
@@ -333,19 +357,23 @@ function exposedVms(
     const shouldRunOnNode =
       status.node === node && meta.deletionRequestedAt === undefined && needsPlacement(spec)
     if (!shouldRunOnNode) return undefined
-    if (status.disks.some(({ volume }) => isDiskAtRisk(state, volume, node))) return 'NotReplicated'
+
+    const diskRisk = status.disks
+      .map(({ volume }) => whyDiskAtRisk(state, volume, loss))
+      .find(Boolean)
+    if (diskRisk) return diskRisk
 
     const hasCapacity = () => !withoutCapacity.has(`vm/${name}`)
-    const { automatic, reason } = verdictOnLoss(state, vm, lostNodes, hasCapacity)
+    const { automatic, reason } = verdictOnLoss(state, vm, loss.nodes, hasCapacity)
 
     // Missing fencing is reported last: an administrator can make up for it by fencing manually,
     // but only if nothing else prevents the failover.
     if (!automatic && reason !== 'NoFencing') return reason as Reason
-    if (!controlPlaneSurvives) return 'NoControlPlane'
+    if (!loss.keepsControlPlane) return 'NoControlPlane'
     return automatic ? undefined : 'NoFencing'
   }
 
-  return lostNodes.flatMap((node) =>
+  return loss.nodes.flatMap((node) =>
     [...state.nodeIndex.vmsOn(node)].flatMap((name) => {
       const reason = reasonOf(name, node)
       return reason ? exposure(`vm/${name}`, reason) : []
@@ -354,12 +382,13 @@ function exposedVms(
 }
 
 /**
- * Whether a VM's volume would become unavailable if the VM's node failed. A volume with a single
- * replica always counts, even if that replica is on another node, because that node can fail too.
+ * Why a VM's volume would become unavailable with the VM's node. A volume with a single replica
+ * always counts, even if that replica is on another node, because that node can fail too.
  */
-function isDiskAtRisk(state: StateView, volume: string, vmNode: string): boolean {
-  const hasSingleReplica = state.volumes.get(volume)?.status.replicas.filter(isDiskful).length === 1
-  return hasSingleReplica || whyUnavailable(state, volume, vmNode) !== undefined
+function whyDiskAtRisk(state: StateView, name: string, loss: NodeLoss): Reason | undefined {
+  const volume = state.volumes.get(name)
+  const hasSingleReplica = volume && stayingReplicas(state, volume).length === 1
+  return hasSingleReplica ? 'NotReplicated' : whyUnavailable(state, name, loss)
 }
 
 /**

@@ -1,8 +1,8 @@
 /** Predicts whether a VM would restart elsewhere if its node failed now. */
 import { KeelsonError } from '@keelson/shared/errors'
-import type { FailoverVerdict, VirtualMachine, Volume } from '@keelson/shared/model'
+import type { FailoverVerdict, VirtualMachine } from '@keelson/shared/model'
 import { sharesVolume } from '../../../placement/index.ts'
-import { canProveWritesWithout, needsQuorum, type StateView } from '../../../state/index.ts'
+import { needsQuorum, type StateView } from '../../../state/index.ts'
 import { currentOffConfirmation } from '../../common/lookup.ts'
 import { findVmHold } from '../../common/vm-holds.ts'
 import { volumeOf } from '../../storage/volume/writers.ts'
@@ -10,7 +10,14 @@ import { whyTiedToNode } from '../../vms/vm/pending-stop.ts'
 import { needsPlacement } from '../../vms/vm/phase.ts'
 import { placeExistingVm } from '../../vms/vm/place.ts'
 import { hasSelfFencing } from '../../vms/vm/quorum-failover.ts'
-import { exceedsOfflineLimit, hasSurvivor } from './policy.ts'
+import { exceedsOfflineLimit } from './policy.ts'
+import { type TakeoverObstacle, whyNoSurvivor } from './survivor.ts'
+
+const DISK_PROBLEMS: Readonly<Record<TakeoverObstacle, string>> = {
+  NoCurrentReplica: 'has no up-to-date replica on another online node',
+  SoleCopy: "may have its newest writes only on the VM's node",
+  NoVolumeQuorum: 'would have too few replicas left to prove that they have every write',
+}
 
 /**
  * Whether the VM would fail over if its node failed now; undefined for a VM without a node. Runs
@@ -38,7 +45,7 @@ export function verdictOnLoss(
   const notMovableReason = whyNotMovable(state, vm)
   if (notMovableReason) return noFailover('NotMovable', notMovableReason)
 
-  const notReplicatedReason = whyNotReplicated(state, vm)
+  const notReplicatedReason = whyNotReplicated(state, vm, lostNodes)
   if (notReplicatedReason) return noFailover('NotReplicated', notReplicatedReason)
 
   if (sharesVolume(state, vm.meta.name)) {
@@ -62,7 +69,7 @@ export function verdictOnLoss(
     return { automatic: true, reason: 'Fencing', message: `after ${node} is fenced` }
   }
 
-  if (isProtectedByQuorum(state, vm, lostNodes)) {
+  if (isProtectedByQuorum(state, vm)) {
     return { automatic: true, reason: 'Quorum', message: `after ${node} has lost DRBD quorum` }
   }
 
@@ -89,18 +96,21 @@ function whyNotMovable(state: StateView, vm: VirtualMachine): string | undefined
   return startBlocker?.message ?? 'it has not started yet'
 }
 
-/** Why the VM's disks would not survive the loss of its node; undefined if they all would. */
-function whyNotReplicated(state: StateView, { status }: VirtualMachine): string | undefined {
+/** Why the VM's disks would not survive the loss of the nodes; undefined if they all would. */
+function whyNotReplicated(
+  state: StateView,
+  { status }: VirtualMachine,
+  lostNodes: readonly string[],
+): string | undefined {
   if (status.disks.length === 0) return 'it has no replicated disk'
 
-  const exposedDisk = status.disks.find((disk) => {
+  for (const disk of status.disks) {
     const volume = state.volumes.get(disk.volume)
-    return !volume || !hasSurvivor(state, volume, status.node)
-  })
+    const obstacle = volume ? whyNoSurvivor(state, volume, lostNodes) : 'NoCurrentReplica'
+    if (obstacle) return `disk "${disk.name}" ${DISK_PROBLEMS[obstacle]}`
+  }
 
-  return (
-    exposedDisk && `disk "${exposedDisk.name}" has no up-to-date replica on another online node`
-  )
+  return undefined
 }
 
 /** Whether the scheduler finds another node to which the VM could fail over. */
@@ -140,32 +150,16 @@ function whyNoFencing(
 
 /**
  * Whether DRBD quorum makes a failover safe without power fencing: the VM's agent stops the guest
- * when it loses quorum, and every writable volume keeps quorum on the surviving nodes.
+ * when it loses quorum, and every writable volume reports that loss.
  */
-function isProtectedByQuorum(
-  state: StateView,
-  vm: VirtualMachine,
-  lostNodes: readonly string[],
-): boolean {
-  const writableVolumes = vm.spec.disks.filter(({ readOnly }) => !readOnly).map(volumeOf)
+function isProtectedByQuorum(state: StateView, vm: VirtualMachine): boolean {
+  const writableVolumes = vm.spec.disks
+    .filter(({ readOnly }) => !readOnly)
+    .map((disk) => state.volumes.get(volumeOf(disk)))
+
   return (
     hasSelfFencing(state, vm) &&
     writableVolumes.length > 0 &&
-    writableVolumes.every((name) => keepsQuorum(state, state.volumes.get(name), lostNodes))
+    writableVolumes.every((volume) => volume !== undefined && needsQuorum(state, volume))
   )
-}
-
-/**
- * Whether the volume uses DRBD quorum, and would keep its quorum and its data without `lostNodes`.
- */
-function keepsQuorum(
-  state: StateView,
-  volume: Volume | undefined,
-  lostNodes: readonly string[],
-): boolean {
-  if (!volume || !needsQuorum(state, volume)) return false
-
-  // Protocol A is asynchronous, so the surviving replicas may lack acknowledged writes.
-  if (state.classes.get(volume.spec.storageClass)?.spec.replication?.protocol === 'A') return false
-  return canProveWritesWithout(state, volume, lostNodes)
 }

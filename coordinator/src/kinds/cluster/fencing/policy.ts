@@ -1,17 +1,12 @@
 /** Decides whether an Offline node may be powered off without an administrator. */
 
 import type { Node, Volume } from '@keelson/shared/model'
-import {
-  canProveWritesWithout,
-  countByPhase,
-  createSelection,
-  type StateView,
-} from '../../../state/index.ts'
+import { countByPhase, createSelection, type StateView } from '../../../state/index.ts'
 import { currentOffConfirmation, isOnline, isShutDown } from '../../common/lookup.ts'
-import { replicasWithAllWrites } from '../../storage/replica/current-replicas.ts'
 import { connectedPeerOf } from '../../storage/replica/unreachable-node.ts'
 import { needsPlacement } from '../../vms/vm/phase.ts'
 import { workloadsReleasedBy } from '../node/confirm-off.ts'
+import { whyNoSurvivor } from './survivor.ts'
 
 /** The time allowed for a boot. Servers with much memory spend minutes in their firmware. */
 const BOOT_MINUTES = 10
@@ -36,7 +31,7 @@ export function whyNotFence(state: StateView, node: Node, now: number): string |
 
   // Fencing only helps if a volume can then fail over to another node. This check also keeps the
   // power on for drained nodes, which may be offline for a firmware update.
-  if (!volumesNeededOn(state, name).some((volume) => hasSurvivor(state, volume, name))) {
+  if (volumesNeededOn(state, name).every((volume) => whyNoSurvivor(state, volume, [name]))) {
     return 'it uses no volume that is known to be up to date on another node'
   }
 
@@ -119,12 +114,6 @@ export function isBooting({ status }: Node, now: number): boolean {
 /** Whether the coordinator or a DRBD peer is connected to the node. */
 export function isNodeAlive(state: StateView, node: string): boolean {
   return isOnline(state, node) || connectedPeer(state, node) !== undefined
-}
-
-/** Whether another online replica has every write, and could prove it without `node`. */
-export function hasSurvivor(state: StateView, volume: Volume, node: string): boolean {
-  const hasOtherCopy = replicasWithAllWrites(state, volume).some((replica) => replica.node !== node)
-  return hasOtherCopy && canProveWritesWithout(state, volume, [node])
 }
 
 /**
