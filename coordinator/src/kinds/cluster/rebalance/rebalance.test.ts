@@ -99,7 +99,11 @@ function createCluster() {
     /** As the controller does it. */
     advance() {
       for (const operation of state.rebalances.sortedIds()) {
-        while (cluster.submit('AdvanceRebalance', { operation })) expect(heldLimits(state)).toBe('')
+        let earlier = runningMoves(state)
+        while (cluster.submit('AdvanceRebalance', { operation })) {
+          expect(overloadedNodes(state, earlier)).toEqual([])
+          earlier = runningMoves(state)
+        }
       }
     },
   }
@@ -109,23 +113,21 @@ function createCluster() {
 
 type Cluster = ReturnType<typeof createCluster>
 
-/** Describes the running moves that exceed the limits. */
-function heldLimits(state: ClusterState): string {
-  const counts = new Map<string, number>()
-  for (const { meta, status } of state.volumes.values()) {
-    for (const node of status.move ? [status.move.fromNode, status.move.toNode] : []) {
-      counts.set(node, (counts.get(node) ?? 0) + 1)
-      const ours = [...state.rebalances.values()].some(({ moves, plan }) =>
-        moves.some(
-          ({ phase }, index) =>
-            phase === 'Running' && plan.moves[index]!.subject === `volume/${meta.name}`,
-        ),
-      )
-      if (ours && counts.get(node)! > 1) return `${node} has ${counts.get(node)} moves`
-    }
-  }
+function runningMoves(state: ClusterState): readonly NonNullable<Volume['status']['move']>[] {
+  return [...state.volumes.values()].flatMap(({ status }) => status.move ?? [])
+}
 
-  return ''
+/** The nodes that a move begun since `earlier` takes over the limit. A user's move has none. */
+function overloadedNodes(
+  state: ClusterState,
+  earlier: ReturnType<typeof runningMoves>,
+): readonly string[] {
+  const moves = runningMoves(state)
+  const busyNodes = moves.flatMap(({ fromNode, toNode }) => [fromNode, toNode])
+  return moves
+    .filter((move) => !earlier.some(({ operation }) => operation === move.operation))
+    .flatMap(({ fromNode, toNode }) => [fromNode, toNode])
+    .filter((node) => busyNodes.filter((busy) => busy === node).length > LIMITS.movesPerNode)
 }
 
 interface Actions {
