@@ -91,7 +91,12 @@ export const detach = defineVerb({
     const response = await client.call(detachVolume, { volume: name, node, dryRun })
     const asked = requireResponseField(response.volume, `volume "${name}"`)
     const waits = wait && !dryRun
-    const volume = waits ? await waitForVolume(session, asked, unusedOn(node)) : asked
+    const offline = offlinePrimaries(asked, node)
+    const volume = waits ? await waitForVolume(session, asked, unusedOn(node, offline)) : asked
+    for (const one of offline) {
+      session.progress.note(`${one} is offline, and releases the device when it returns`)
+    }
+
     const outcome = dryRun ? 'would be detached' : waits ? 'detached' : 'is being detached'
     const from = node === '' ? '' : ` from ${node}`
     const json = DetachVolumeResponse.toJSON({ volume })
@@ -115,9 +120,21 @@ function usableOn(node: string): VolumeGoal {
   }
 }
 
+/**
+ * The nodes that were primary when they went offline; "" means all nodes. The coordinator detaches
+ * such a node only if it is fenced or has lost quorum, and no report of it is to be expected.
+ */
+function offlinePrimaries(volume: Volume, node: string): readonly string[] {
+  return replicasOf(volume)
+    .filter((one) => (node === '' || one.node === node) && isPrimary(one) && !hasCurrentStatus(one))
+    .map((one) => one.node)
+}
+
 /** "" means all nodes. */
-function unusedOn(node: string): VolumeGoal {
-  const isMeant = (replica: Replica) => node === '' || replica.node === node
+function unusedOn(node: string, offline: readonly string[]): VolumeGoal {
+  const isMeant = (replica: Replica) =>
+    (node === '' || replica.node === node) && !offline.includes(replica.node)
+
   return {
     what: 'detached',
     isReached: (volume) => !replicasOf(volume).some((one) => isMeant(one) && isPrimary(one)),

@@ -135,7 +135,8 @@ function discardable(volume: Volume, nodes: readonly string[]): readonly string[
 }
 
 /** What is under way or out of the ordinary, and where the volume is used. */
-function replicationFields({ status }: Volume, nowMs: number): Field[] {
+function replicationFields(volume: Volume, nowMs: number): Field[] {
+  const { status } = volume
   if (status === undefined) return []
 
   const { attachments, move, replicas, rollback, verification } = status
@@ -148,7 +149,7 @@ function replicationFields({ status }: Volume, nowMs: number): Field[] {
   return [
     ['Attached to', attached.join(', ')],
     ['Device', replicas.some(isReplicated) ? distinct(replicas.map((one) => one.devicePath)) : ''],
-    quorumField(heard, status.soleCopies.find(isAlone)?.node),
+    quorumField(heard, soleCopiesOf(volume).find(isAlone)?.node),
     [
       'Writes suspended',
       suspended
@@ -169,11 +170,11 @@ function replicationFields({ status }: Volume, nowMs: number): Field[] {
   ]
 }
 
-/** Empty where DRBD knows no quorum. DRBD always reports one on the node that writes alone. */
+/** Empty where DRBD knows no quorum. */
 function quorumField(heard: readonly Replica[], aloneNode: string | undefined): Field {
-  const told = heard.filter(({ replication }) => replication?.quorum !== undefined)
-  if (aloneNode && told.length > 0) return ['Quorum', `not required on ${aloneNode}`, 'warning']
+  if (aloneNode) return ['Quorum', `not required on ${aloneNode}`, 'warning']
 
+  const told = heard.filter(({ replication }) => replication?.quorum !== undefined)
   const without = told.filter(({ replication }) => replication?.quorum === false)
   if (without.length === 0) return ['Quorum', told.length === 0 ? '' : 'yes']
   return ['Quorum', `none on ${without.map(({ node }) => node).join(', ')}`, 'bad']

@@ -282,6 +282,16 @@ describe('volume attach and detach', () => {
     expect(asked).toEqual([{ volume: 'data', node: '', dryRun: false }])
   })
 
+  it('"volume detach" does not wait for a writer that was offline already', async () => {
+    const [first, ...others] = replicatedVolume().status!.replicas
+    answering(
+      replicatedVolume({}, { attachments: [], replicas: [{ ...first!, phase: 4 }, ...others] }),
+    )
+
+    const { code, stderr } = await cluster.run('volume detach data', { clock: expired })
+    expect([code, stderr]).toEqual([0, expect.stringContaining('n1 is offline, and releases')])
+  })
+
   it('"volume detach" reports why the volume is still in use when it times out', async () => {
     const volume = replicatedVolume()
     const [first, ...others] = volume.status!.replicas

@@ -49,9 +49,12 @@ export function DegradedNotice({ of: volume }: { readonly of: Volume }) {
   )
 
   const ready = readyCopies(volume).length
+  const isAlone = (node: string): boolean =>
+    volume.status.soleCopies?.some((copy) => copy.node === node && copy.stage === 'Alone') ?? false
+
   const canWrite =
     !isWaiting(volume) &&
-    replicas.some((one) => one.phase === 'Ready' && one.replication?.quorum === true)
+    replicas.some((one) => one.phase === 'Ready' && (one.replication?.quorum || isAlone(one.node)))
 
   return (
     <p class="note warn">

@@ -23,8 +23,7 @@ spec:
             summary: Coordinator {{ $labels.instance }} is not responding.
             command: keelson cluster status
         - alert: KeelsonCommitsSlow
-          expr:
-            histogram_quantile(0.99, sum by (le) (rate(keelson_commit_duration_seconds_bucket[10m]))) >
+          expr: histogram_quantile(0.99, sum by (le) (rate(keelson_commit_duration_seconds_bucket[10m]))) >
             0.5
           for: 10m
           labels:
@@ -135,8 +134,7 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary:
-              Disk {{ $labels.disk }} of node {{ $labels.node }} has used {{ $value | humanizePercentage
+            summary: Disk {{ $labels.disk }} of node {{ $labels.node }} has used {{ $value | humanizePercentage
               }} of its endurance.
             command: keelson disk list --troubled --node {{ $labels.node }}
         - alert: KeelsonHardwareFails
@@ -152,8 +150,7 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary:
-              Link {{ $labels.link }} of node {{ $labels.node }} changed carrier state {{ $value |
+            summary: Link {{ $labels.link }} of node {{ $labels.node }} changed carrier state {{ $value |
               humanize }} times within an hour.
             command: keelson node hardware show {{ $labels.node }} --section nics
         - alert: KeelsonVolumesFailed
@@ -172,6 +169,14 @@ spec:
           annotations:
             summary: "{{ $value }} volumes are degraded."
             command: keelson volume list --sort-by phase
+        - alert: KeelsonSoleCopyOffline
+          expr: max(keelson_findings{reason="SoleCopyOffline",urgency="now"}) > 0
+          for: 1m
+          labels:
+            severity: critical
+          annotations:
+            summary: "{{ $value }} volumes wait for the offline node that has their latest writes."
+            command: keelson cluster status
         - alert: KeelsonResyncStandsStill
           expr: sum(keelson_resyncs{state="Running"}) > 0 and on ()
             max(deriv(keelson_resync_remaining_bytes[10m])) >= 0
@@ -198,8 +203,7 @@ spec:
             summary: Pool {{ $labels.node }}/{{ $labels.pool }} has {{ $value | humanizePercentage }} left.
             command: keelson pool show {{ $labels.node }}/{{ $labels.pool }}
         - alert: KeelsonNoRoomForLostHost
-          expr:
-            max by (pool) (keelson_pool_size_bytes) > sum by (pool) (keelson_pool_free_bytes) and count by
+          expr: max by (pool) (keelson_pool_size_bytes) > sum by (pool) (keelson_pool_free_bytes) and count by
             (pool) (keelson_pool_size_bytes) > 1
           for: 30m
           labels:
@@ -275,7 +279,7 @@ spec:
             command: keelson tenant show {{ $labels.tenant }}
         - alert: KeelsonNeedsPerson
           expr: max by (reason)
-            (keelson_findings{reason!~"ControllerFails|StoreMemberUnwell|AuthorityEnds|HostOffline|HostUnsound|BmcUnusable|PoolUnsound|PoolFull|VolumeFailed|VolumeDegraded|MachineFailed|MachineNotReady|PoolNotReady|QuotaNearlyUsed|BackupMissing|BackupOverdue|BackupDamaged|BackupTargetFailed|ScheduleFailed"})
+            (keelson_findings{reason!~"ControllerFails|StoreMemberUnwell|AuthorityEnds|HostOffline|HostUnsound|BmcUnusable|PoolUnsound|PoolFull|VolumeFailed|VolumeDegraded|SoleCopyOffline|MachineFailed|MachineNotReady|PoolNotReady|QuotaNearlyUsed|BackupMissing|BackupOverdue|BackupDamaged|BackupTargetFailed|ScheduleFailed"})
             > 0 unless on (reason) keelson_finding_cause_info{cause!=""}
           for: 15m
           labels:
