@@ -23,6 +23,7 @@ import {
 import {
   convergedReport,
   createPopulatedWorld,
+  drbdOf,
   fingerprint,
   helloOf,
   NODES,
@@ -91,7 +92,7 @@ function createCluster() {
     },
     report(node: string) {
       const ledgerGeneration = state.generations.get(node)?.generation ?? 0
-      const hello = helloOf(node, { ledgerGeneration })
+      const hello = helloOf(node, { ledgerGeneration, replication: drbdOf(node, 9) })
       cluster.submit('RecordHello', { hello, address: '' })
       const report = convergedReport(state, node)
       cluster.submit('RecordObserved', { node, observed: report })
@@ -192,6 +193,8 @@ const walks = fc.array(anyAction, { maxLength: 60, size: 'max' })
 
 function populated(): Cluster {
   const cluster = createCluster()
+  for (const one of cluster.state.nodes.sortedIds()) cluster.report(one)
+
   for (const [index, name] of VOLUMES.entries()) {
     const storageClass = index % 2 === 0 ? 'different' : ''
     const spec = { sizeBytes: GIB, storageClass, pool: '', replicas: 2, nodes: [] }
