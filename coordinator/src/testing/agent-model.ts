@@ -15,9 +15,10 @@ import type {
   ObservedState,
 } from '@keelson/shared/model'
 import { decodeItem, specField } from '@keelson/shared/node-items'
+import { isReplaced } from '../kinds/index.ts'
 import { deriveDesiredState } from '../nodes/dispatch/index.ts'
 import type { StateView } from '../state/index.ts'
-import { type ReplicationFaults, replicationState } from './replicated.ts'
+import { appliedEpoch, type ReplicationFaults, replicationState } from './replicated.ts'
 import { observedPool, observedReplica, observedSnapshot, reportOf } from './report.ts'
 
 /** How a node differs from a healthy one that acts at once. */
@@ -89,6 +90,10 @@ export function convergedReport(
 ): ObservedState {
   return modelReport(desired, {
     ...behavior,
+    replication(replica) {
+      const faults = behavior.replication?.(replica) ?? {}
+      return { ...faults, apart: withRefusingPeers(state, node, replica, faults.apart) }
+    },
     pool(pool) {
       const status = state.pools.get(`${node}/${pool.name}`)?.status
       return {
@@ -98,6 +103,18 @@ export function convergedReport(
       }
     },
   })
+}
+
+/** Adds the peers that have been told to refuse the node to those that it does not reach. */
+export function withRefusingPeers(
+  state: StateView,
+  node: string,
+  { replication, volumeUid }: DesiredReplica,
+  apart: ReadonlyMap<string, number> = new Map(),
+): ReadonlyMap<string, number> {
+  const volume = state.volumes.get(state.nodeIndex.volumeByUid(volumeUid) ?? '')
+  if (!volume || !isReplaced(volume, node)) return apart
+  return new Map(replication?.peers.map((peer) => [peer.node, apart.get(peer.node) ?? 0]))
 }
 
 /** Starts and stops guests as a new desired state asks. */
@@ -134,15 +151,14 @@ function reportReplica(
 function reportDrbd(replica: DesiredReplica, behavior: NodeBehavior): Partial<ObservedReplica> {
   if (!replica.replication) return {}
 
-  const { epoch = 0, peers, verifyToken } = replica.replication
+  const { peers, verifyToken } = replica.replication
   const faults = behavior.replication?.(replica) ?? {}
   const canVerify = peers.every(({ node, role }) => role !== 'Diskful' || !faults.apart?.has(node))
+  const replication = replicationState(replica, faults)!
   return {
-    replication: replicationState(replica, faults)!,
+    replication,
     ...(verifyToken && canVerify && { verifiedToken: verifyToken }),
-    epoch,
-    configured: true,
-    copies: replica.replication.copies ?? 0,
+    ...appliedEpoch(replica.replication, replication),
   }
 }
 

@@ -1,7 +1,10 @@
 /** Builds DRBD status reports for tests without an agent. */
 import type {
+  DesiredPeer,
   DesiredReplica,
+  DesiredReplication,
   NodeReplication,
+  ObservedReplica,
   PeerState,
   ReplicationState,
 } from '@keelson/shared/model'
@@ -37,47 +40,77 @@ export interface ReplicationFaults {
   readonly suspended?: readonly string[]
 }
 
+/** The reserved addresses that the coordinator gives to a peer that must not be reached. */
+const PLACEHOLDER_ADDRESS = /^(203\.0\.113\.|100::)/
+
+/** Whether a node with this configuration accepts a connection from the peer. */
+export function acceptsPeer({ peers }: DesiredReplication, node: string): boolean {
+  return peers.some((peer) => peer.node === node && !PLACEHOLDER_ADDRESS.test(peer.address))
+}
+
 /**
  * The state that a node reports for a replicated device in its desired state; undefined without
  * one.
  */
 export function replicationState(
   { replication, role }: DesiredReplica,
-  {
-    apart = new Map(),
-    connection = 'Connecting',
-    filling,
-    syncing,
-    ...flaws
-  }: ReplicationFaults = {},
+  faults: ReplicationFaults = {},
 ): ReplicationState | undefined {
   if (!replication) return undefined
 
-  const disk = role !== 'Diskful' ? 'Diskless' : replication.parked ? 'Unconfigured' : 'UpToDate'
-  return {
-    role: flaws.role ?? (replication.primary ? 'Primary' : 'Secondary'),
-    disk: flaws.disk ?? (syncing ? 'Inconsistent' : disk),
-    suspended: flaws.suspended ?? [],
-    ...(flaws.quorum !== undefined && { quorum: flaws.quorum }),
-    peers: replication.peers.map((peer): PeerState => {
-      const { node } = peer
-      const unknown = { role: 'Unknown', disk: 'DUnknown', replication: 'Off' }
-      const missing = apart.get(node)
-      if (missing !== undefined) return { node, connection, ...unknown, outOfSyncBytes: missing }
+  const { copies, parked, primary } = replication
+  const ownDisk = role !== 'Diskful' ? 'Diskless' : parked ? 'Unconfigured' : 'UpToDate'
+  const disk = faults.disk ?? (faults.syncing ? 'Inconsistent' : ownDisk)
+  const peers = replication.peers.map((peer) => peerState(replication, peer, faults))
 
-      const isSource = syncing?.[0] === node
-      const isTarget = filling?.[0] === node
-      const [, outOfSyncBytes] = (isSource ? syncing : isTarget ? filling : undefined) ?? [node, 0]
-      const copies = replication.syncPaused ? 'PausedSync' : 'Sync'
-      const end = replication.syncPaused ? ['T', 'S'] : ['Target', 'Source']
-      return {
-        node,
-        connection: 'Connected',
-        role: 'Secondary',
-        disk: peer.role !== 'Diskful' ? 'Diskless' : isTarget ? 'Inconsistent' : 'UpToDate',
-        replication: isSource || isTarget ? `${copies}${end[isSource ? 0 : 1]}` : 'Established',
-        outOfSyncBytes: flaws.marked?.[0] === node ? flaws.marked[1] : outOfSyncBytes,
-      }
-    }),
+  const usesQuorum = replication.quorum && !parked
+  const quorum =
+    faults.quorum ?? (usesQuorum ? countUpToDate({ disk, peers }) >= (copies ?? 0) : undefined)
+
+  return {
+    role: faults.role ?? (primary ? 'Primary' : 'Secondary'),
+    disk,
+    suspended: faults.suspended ?? [],
+    ...(quorum !== undefined && { quorum }),
+    peers,
   }
+}
+
+function peerState(
+  replication: DesiredReplication,
+  { node, role }: DesiredPeer,
+  { apart, connection = 'Connecting', filling, marked, syncing }: ReplicationFaults,
+): PeerState {
+  const missing = apart?.get(node) ?? (acceptsPeer(replication, node) ? undefined : 0)
+  const unknown = { role: 'Unknown', disk: 'DUnknown', replication: 'Off' }
+  if (missing !== undefined) return { node, connection, ...unknown, outOfSyncBytes: missing }
+
+  const isSource = syncing?.[0] === node
+  const isTarget = filling?.[0] === node
+  const [, outOfSyncBytes] = (isSource ? syncing : isTarget ? filling : undefined) ?? [node, 0]
+  const copies = replication.syncPaused ? 'PausedSync' : 'Sync'
+  const end = replication.syncPaused ? ['T', 'S'] : ['Target', 'Source']
+  return {
+    node,
+    connection: 'Connected',
+    role: 'Secondary',
+    disk: role !== 'Diskful' ? 'Diskless' : isTarget ? 'Inconsistent' : 'UpToDate',
+    replication: isSource || isTarget ? `${copies}${end[isSource ? 0 : 1]}` : 'Established',
+    outOfSyncBytes: marked?.[0] === node ? marked[1] : outOfSyncBytes,
+  }
+}
+
+function countUpToDate({ disk, peers }: Pick<ReplicationState, 'disk' | 'peers'>): number {
+  return [disk, ...peers.map((peer) => peer.disk)].filter((one) => one === 'UpToDate').length
+}
+
+/** What an agent that has applied this configuration adds to its report of that state. */
+export function appliedEpoch(
+  { copies = 0, epoch = 0, parked, quorum }: DesiredReplication,
+  state: ReplicationState | undefined,
+): Pick<ObservedReplica, 'configured' | 'copies' | 'epoch'> {
+  // DRBD 9 lets a running primary keep its quorum if it is told to require more disks than it has.
+  const isWriting = quorum && state?.role === 'Primary' && state.quorum !== false
+  const configured = !isWriting || countUpToDate(state) >= copies
+  return { epoch, configured, copies: parked ? 0 : copies }
 }

@@ -3,15 +3,16 @@
  * entries of an agent report.
  */
 import type {
+  DesiredReplica,
   ItemPhase,
-  ObservedReplica,
   ObservedState,
   SnapshotMethod,
 } from '@keelson/shared/model'
 import { contentUidOf, parseSize } from '@keelson/shared/model'
 import { deriveDesiredState } from '../nodes/dispatch/index.ts'
 import type { StateView } from '../state/index.ts'
-import { replicationState } from './replicated.ts'
+import { withRefusingPeers } from './agent-model.ts'
+import { appliedEpoch, replicationState } from './replicated.ts'
 import { observedPool, observedReplica, observedSnapshot, replicationItem } from './report.ts'
 
 interface Item {
@@ -49,6 +50,9 @@ export function parseItems(
     ),
     replicas: of('volume').map(({ name, phase, size, text }) => {
       const volume = state.volumes.get(name)
+      const desired = deriveDesiredState(state, node).replicas.find((one) => one.volume === name)
+      const isUp = desired && (phase === 'Ready' || text('role') !== '')
+      const replication = isUp ? flawed(state, node, desired, text) : undefined
       const fallback = phase === 'Ready' ? (volume?.spec.sizeBytes ?? 0) : 0
       return observedReplica(volume ? contentUidOf(volume) : `no-volume-${name}`, {
         phase,
@@ -60,9 +64,8 @@ export function parseItems(
         ...(text('verified') !== '' && {
           verifiedToken: volume?.status.verification?.operation ?? '',
         }),
-        ...((phase === 'Ready' || text('role') !== '') &&
-          replicationItem(flawed(state, node, name, text))),
-        ...appliedEpoch(state, node, name),
+        ...replicationItem(replication),
+        ...(desired?.replication && appliedEpoch(desired.replication, replication)),
       })
     }),
     snapshots: of('snapshot').map(({ name, phase, size, text }) => {
@@ -77,29 +80,19 @@ export function parseItems(
   }
 }
 
-/** The node has applied its latest desired state. */
-function appliedEpoch(state: StateView, node: string, name: string): Partial<ObservedReplica> {
-  const { replication } =
-    deriveDesiredState(state, node).replicas.find(({ volume }) => volume === name) ?? {}
-  if (!replication) return {}
-  return { epoch: replication.epoch ?? 0, configured: true, copies: replication.copies ?? 0 }
-}
-
 /** A replicated device in its desired state, except for the deviations in the text. */
-function flawed(state: StateView, node: string, name: string, text: Item['text']) {
-  const replica = deriveDesiredState(state, node).replicas.find(({ volume }) => volume === name)
-  if (!replica) return undefined
-
+function flawed(state: StateView, node: string, replica: DesiredReplica, text: Item['text']) {
   const bytes = (key: string) => {
     const [peer = '', size = '0'] = text(key).split(':')
     return peer === '' ? undefined : ([peer, parseSize(size)] as const)
   }
 
   const [peers, differing] = bytes('apart') ?? ['', 0]
+  const apart = new Map(peers.split('+').map((peer) => [peer, differing]))
   const filling = bytes('filling')
   const syncing = bytes('syncing')
   return replicationState(replica, {
-    apart: new Map(peers.split('+').map((peer) => [peer, differing])),
+    apart: withRefusingPeers(state, node, replica, apart),
     ...(text('quorum') !== '' && { quorum: text('quorum') === 'yes' }),
     marked: bytes('marked'),
     ...(filling && { filling }),

@@ -1,5 +1,6 @@
 /** Formats a node's desired DRBD configuration for golden scripts. */
 import type { DesiredReplication, DesiredState } from '@keelson/shared/model'
+import { acceptsPeer } from './replicated.ts'
 
 /** One line for each replicated device in a desired state. */
 export function showPeers({ replicas }: DesiredState): string {
@@ -13,16 +14,21 @@ export function showPeers({ replicas }: DesiredState): string {
 }
 
 function showReplication(replication: DesiredReplication): string {
-  const { discardChanges, firstSync, parked, peers, primary, protocol, quorum, useOldData } =
+  const { copies, discardChanges, firstSync, parked, peers, primary, protocol, useOldData } =
     replication
 
   const { syncPaused, twoPrimariesUntil, verifyToken } = replication
+  const nodes = peers.map(({ node }) => node)
+  const accepted = nodes.filter((node) => acceptsPeer(replication, node))
+  const refused = nodes.filter((node) => !accepted.includes(node))
   const words = [
-    peers.length === 0 ? 'alone' : `with ${peers.map(({ node }) => node).join(' ')}`,
+    accepted.length === 0 ? 'alone' : `with ${accepted.join(' ')}`,
+    refused.length > 0 && `refuses ${refused.join(' ')}`,
     protocol !== 'C' && `protocol ${protocol}`,
-    quorum && 'quorum',
+    copies !== undefined && `${replication.quorum ? 'quorum' : 'fencing'} ${copies}`,
     firstSync && `first sync ${firstSync}`,
     primary && 'primary',
+    replication.unconfirmed && 'unconfirmed',
     twoPrimariesUntil !== undefined && 'two primaries',
     syncPaused && 'paused',
     parked && 'parked',

@@ -179,6 +179,23 @@ function showVolume({ meta, spec, status }: Volume): string[] {
       lost && `giving up ${lost}`,
     ),
     ...status.replicas.map(showReplica),
+    ...showSafetyRecord(status),
+  ]
+}
+
+/** Writers other than plainly attached ones, sole copies and retired replicas. */
+function showSafetyRecord(status: Volume['status']): string[] {
+  const { retiredNodes = [], soleCopies = [], writers = [] } = status
+  return [
+    ...writers
+      .filter(({ isUnconfirmed, stage }) => stage !== 'Attached' || isUnconfirmed)
+      .map(({ isUnconfirmed, node, stage }) =>
+        words(`  writer ${node} ${stage}`, isUnconfirmed && 'unconfirmed'),
+      ),
+    ...soleCopies.map(({ node, remote, stage }) =>
+      words(`  sole copy ${node || 'unknown'} ${stage}`, remote && 'remote'),
+    ),
+    ...retiredNodes.map((node) => `  retired ${node}`),
   ]
 }
 

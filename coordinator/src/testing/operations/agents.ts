@@ -2,18 +2,17 @@
  * Derives a node's behavior in the agent model from the cluster state, for tests of long-running
  * operations: an offline node is powered off, and a replica syncs only from a current peer.
  */
-import type { DesiredPeer } from '@keelson/shared/model'
 import {
   type DesiredReplica,
   type ObservedState,
   type Replica,
   wasProvisioned,
 } from '@keelson/shared/model'
-import { isOnline, isReplaced } from '../../kinds/index.ts'
+import { isOnline } from '../../kinds/index.ts'
 import { deriveDesiredState } from '../../nodes/dispatch/index.ts'
 import type { StateView } from '../../state/index.ts'
 import { convergedReport } from '../agent-model.ts'
-import type { ReplicationFaults } from '../replicated.ts'
+import { acceptsPeer, type ReplicationFaults } from '../replicated.ts'
 
 /** The next report of a node. It depends only on the state, so it survives a leader change. */
 export function nextReport(state: StateView, node: string): ObservedState {
@@ -37,7 +36,7 @@ export function isUpToDate(replica: Replica): boolean {
 }
 
 function drbdFaults(state: StateView, node: string, desired: DesiredReplica): ReplicationFaults {
-  const { copies = 1, firstSync, parked, peers, quorum } = desired.replication!
+  const { firstSync, parked, peers } = desired.replication!
   const volume = state.volumes.get(state.nodeIndex.volumeByUid(desired.volumeUid)!)!
   const { replicas } = volume.status
   const replicaOn = (name: string): Replica => replicas.find((one) => one.node === name)!
@@ -47,7 +46,13 @@ function drbdFaults(state: StateView, node: string, desired: DesiredReplica): Re
     .filter(({ role }) => role === 'Diskful')
     .map((peer) => replicaOn(peer.node))
 
-  const reachable = dataPeers.filter((peer) => isOnline(state, peer.node) && wasProvisioned(peer))
+  const reachable = dataPeers.filter(
+    (peer) =>
+      isOnline(state, peer.node) &&
+      wasProvisioned(peer) &&
+      acceptsPeer(desired.replication!, peer.node),
+  )
+
   const reachesAll = reachable.length === dataPeers.length
   const hasData =
     isUpToDate(own) ||
@@ -56,18 +61,10 @@ function drbdFaults(state: StateView, node: string, desired: DesiredReplica): Re
 
   const isSyncing = desired.role === 'Diskful' && !parked && !hasData
 
-  // A placeholder address, on either side, keeps two nodes apart.
-  const isRefused = ({ address, node: peer }: DesiredPeer): boolean =>
-    address.startsWith('203.0.113.') || !isOnline(state, peer) || isReplaced(volume, node)
-
-  const apart = new Map(peers.filter(isRefused).map((peer) => [peer.node, 0]))
-
-  const inSync = reachable.filter((peer) => isUpToDate(peer) && !apart.has(peer.node))
-  const diskCount = inSync.length + Number(desired.role === 'Diskful' && !isSyncing)
+  const offline = peers.filter((peer) => !isOnline(state, peer.node))
   return {
-    apart,
+    apart: new Map(offline.map((peer) => [peer.node, 0])),
     ...(isSyncing && { disk: 'Inconsistent' }),
-    ...(quorum && { quorum: diskCount >= copies }),
   }
 }
 
