@@ -150,6 +150,8 @@ function optionsOf(config: ResourceConfig, context: RenderContext): Record<Optio
       'verify-alg': 'crc32c',
       // The VM failover delay assumes that a partitioned node detects its lost peers this quickly.
       'ping-int': String(QUORUM_PING_SECONDS),
+      // After a short outage, the peers must be back before the watchdog stops the guests.
+      'connect-int': '2',
       ...resync.net,
       ...userOptions.net,
       protocol: replication.protocol,
