@@ -16,7 +16,10 @@ const DRBD_9 = [
   'transitions',
 ].map((name) => `test/lab/scenarios/${name}.lab.ts`)
 
-const DRBD_8 = ['suspend', 'unsent-writes'].map((name) => `test/lab/scenarios/${name}.lab.ts`)
+const DRBD_8 = ['fencing', 'suspend', 'unsent-writes'].map(
+  (name) => `test/lab/scenarios/${name}.lab.ts`,
+)
+
 const LINBIT_PACKAGES = ['cluster-init', 'diskless-resync', 'dkms'].map(
   (name) => `test/lab/scenarios/${name}.lab.ts`,
 )

@@ -5,7 +5,7 @@ import { ConfirmNodeOffRequest, NodeServiceService } from '@keelson/shared/api'
 import { timed } from '../../bench/measure.ts'
 import { type PlainClient, until } from '../../programs/index.ts'
 import type { LabCluster } from '../cluster.ts'
-import { isEqual } from '../scenarios/replicas.ts'
+import { isRedundant } from '../scenarios/replicas.ts'
 import { attachVolume, createVolumes } from './volumes.ts'
 
 const VOLUME = 'failover'
@@ -48,7 +48,7 @@ export async function measureFailovers(
     await from.boot()
     await cluster.startAgent(from.name)
     await cluster.untilNode(from.name, 'ONLINE')
-    await cluster.untilVolume(VOLUME, isEqual)
+    await cluster.untilVolume(VOLUME, isRedundant)
   }
 }
 

@@ -57,7 +57,7 @@ export async function benchStorage(note: Note): Promise<void> {
   const paired = rows.filter((row) => row !== benchFailover)
   if (paired.length > 0) await inLab(2, paired, note)
 
-  // Quorum needs a third node, which would add a tie-breaker to the volumes of the other rows.
+  // On DRBD 9, the failover is measured with three replicas.
   if (rows.includes(benchFailover)) await inLab(HAS_QUORUM ? 3 : 2, [benchFailover], note)
 }
 

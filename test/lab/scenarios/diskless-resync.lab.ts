@@ -20,7 +20,7 @@ beforeAll(async () => {
 })
 afterAll(() => storage?.[Symbol.asyncDispose]())
 
-/** Creates a volume with two replicas, and attaches it on its tiebreaker's node. */
+/** Creates a volume with two replicas, and attaches it on the third node. */
 async function attachDiskless(volume: string, size = '32MiB') {
   const { cluster, keelson, lab } = storage
   await keelson(`volume create ${volume} --size ${size} --class slow`)

@@ -11,7 +11,7 @@ import {
   VM_NODES,
 } from './counter.ts'
 import { isolate, rejoin } from './partitions.ts'
-import { isEqual } from './replicas.ts'
+import { isRedundant } from './replicas.ts'
 import { PATIENT } from './storage-cluster.ts'
 
 const SIGKILL_MASK = 1n << 8n
@@ -76,7 +76,7 @@ async function countLiveVcpus(host: LabHost): Promise<number> {
 
 /** Records the writes that the guest acknowledges on its serial console. */
 async function recordAcknowledgements(host: LabHost): Promise<void> {
-  await cluster.untilVolume('root', isEqual)
+  await cluster.untilVolume('root', isRedundant)
   await host.ok('socat -u UNIX:$(echo /run/keelson/machines/*.console) - >/run/acks &')
   await host.waitFor('[ $(wc -l </run/acks) -gt 10 ]')
   expect(await countLiveVcpus(host)).toBe(1)
@@ -102,7 +102,7 @@ async function untilRejoined(host: LabHost): Promise<void> {
   await host.waitFor(`
     ! pgrep qemu-system && drbdadm role root | grep -x Secondary &&
       [ $(drbdsetup status root | grep -c disk:UpToDate) = 3 ]`)
-  await cluster.untilVolume('root', isEqual)
+  await cluster.untilVolume('root', isRedundant)
 }
 
 it('restarts a VM on another node with every acknowledged write when its node is partitioned', async () => {

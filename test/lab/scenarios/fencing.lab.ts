@@ -1,4 +1,4 @@
-/** Automatic failover on two nodes without quorum. Each BMC is an ipmi_sim that kills QEMU. */
+/** Automatic failover on two nodes with DRBD 8.4. Each BMC is an ipmi_sim that kills QEMU. */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it } from 'vitest'
@@ -10,7 +10,7 @@ import { installTools } from '../../suites/packages.ts'
 import type { LabCluster } from '../cluster.ts'
 import { type Lab, type LabHost, startLab } from '../index.ts'
 import { createCounterVolume, startVmCluster, untilCounting, VM_NODES } from './counter.ts'
-import { isEqual } from './replicas.ts'
+import { isRedundant } from './replicas.ts'
 
 const started = new AsyncDisposableStack()
 const bmcs: Record<string, object> = {}
@@ -42,7 +42,7 @@ beforeAll(async () => {
   await ask('vm create web --cpu 1 --memory 16MiB --volume root')
   first = lab.host((await untilPhase(ask, 'web', 'RUNNING')).node)
   second = lab.hosts.find((host) => host !== first)!
-  await cluster.untilVolume('root', isEqual)
+  await cluster.untilVolume('root', isRedundant)
 })
 afterAll(() => started.disposeAsync())
 
@@ -113,7 +113,7 @@ it('lets the fenced node rejoin without starting the guest again', async () => {
   writeFileSync(pidFile(first), String(first.pid))
   await cluster.startAgent(first.name)
   await cluster.untilNode(first.name, 'ONLINE')
-  await cluster.untilVolume('root', isEqual)
+  await cluster.untilVolume('root', isRedundant)
   await untilShown('vm show web', /Failover: +automatic/)
   expect(await first.ok('drbdadm role root')).toMatch(/^Secondary/)
   expect(await untilCounting(second)).toMatchObject({ surprises: 0 })
@@ -136,4 +136,18 @@ it('completes the failover after the fencer is killed between power-off and conf
   writeFileSync(pidFile(second), '')
   await runFencer()
   await expectFailover(second, first)
+})
+
+it('does not restart the guest on a stale replica after its sole copy is confirmed off', async () => {
+  // The process ID may be reused.
+  writeFileSync(pidFile(first), '')
+  await first.powerCut()
+  await second.boot()
+  await cluster.startAgent(second.name)
+  await cluster.untilNode(second.name, 'ONLINE')
+  await cluster.untilNode(first.name, 'OFFLINE')
+  await ask(`node confirm-off ${first.name}`)
+
+  await untilShown('vm show web', new RegExp(`${first.name} may have writes`))
+  await second.ok('! pgrep qemu-system && drbdadm role root | grep ^Secondary')
 })

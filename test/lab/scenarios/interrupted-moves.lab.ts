@@ -5,7 +5,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { createJournal } from './journal.ts'
-import { diskfulNodes, isEqual, isFullyConnected, upToDateNodes } from './replicas.ts'
+import { diskfulNodes, isEqual, isFullyConnected, isRedundant, upToDateNodes } from './replicas.ts'
 import { PATIENT, type StorageCluster, startStorageCluster } from './storage-cluster.ts'
 
 const WRITER = 'n1'
@@ -102,7 +102,7 @@ it('keeps every write when the source, the target or a third replica loses power
     const { acknowledged, volume } = journal
     await cluster.untilVolume(
       volume,
-      (found) => isEqual(found) && found.status.replicas.length === 3,
+      (found) => isRedundant(found) && found.status.replicas.length === 3,
     )
     await journal.progress()
     await journal.stop(writer)

@@ -28,6 +28,8 @@ export interface Journal {
   stop(host: LabHost): Promise<void>
   /** Waits for further acknowledged writes. */
   progress(): Promise<void>
+  /** The longest time between two acknowledgements during a change, which the writer survives. */
+  measureStallMs(change: () => Promise<unknown>): Promise<number>
   /** Checks that an attached volume, such as a restored copy, has these records. */
   expectRecords(host: LabHost, volume: string, numbers: readonly number[]): Promise<void>
 }
@@ -35,6 +37,7 @@ export interface Journal {
 /** With `isMounted` the records are in a file; the volume must have a file system. */
 export function createJournal(volume: string, isMounted: boolean, pauseSeconds = 0.25): Journal {
   const acknowledged: number[] = []
+  const acknowledgedAt: number[] = []
   const closers = new Map<string, () => void>()
   const device = (name: string) => `/run/keelson/volumes/${name}`
   const pathOf = (name: string) => (isMounted ? `/mnt/${name}/journal` : device(name))
@@ -58,6 +61,7 @@ export function createJournal(volume: string, isMounted: boolean, pauseSeconds =
         const lines = (rest + data).split('\n')
         rest = lines.pop() ?? ''
         acknowledged.push(...lines.map(Number))
+        acknowledgedAt.push(...lines.map(() => performance.now()))
       }
 
       const first = Math.max(0, ...acknowledged) + GAP
@@ -73,6 +77,15 @@ export function createJournal(volume: string, isMounted: boolean, pauseSeconds =
     async progress() {
       const before = acknowledged.length
       await expect.poll(() => acknowledged.length, { interval: 100 }).toBeGreaterThan(before + 1)
+    },
+    async measureStallMs(change) {
+      await journal.progress()
+      const first = acknowledgedAt.length - 1
+      await change()
+      await journal.progress()
+
+      const times = acknowledgedAt.slice(first)
+      return Math.max(...times.slice(1).map((time, index) => time - times[index]!))
     },
     async expectRecords(host, name, numbers) {
       const bytes = 512 * (Math.max(0, ...numbers) + 1)

@@ -62,9 +62,10 @@ it('written data is not readable on either raw disk or on the replication link, 
   await write('vault', 'secret-marker')
   expect(placesOf('vault', 'secret-marker')).toEqual([])
 
-  await cluster.coordinator.stop()
+  // The write needs the coordinator's grant. The unlock and the resync must do without it.
   await n2.powerCut()
   await write('vault', 'resynced-marker')
+  await cluster.coordinator.stop()
   await n2.boot()
   await cluster.startAgent('n2')
   await n1.waitFor('sleep 2; drbdadm dstate vault | grep -x UpToDate/UpToDate')

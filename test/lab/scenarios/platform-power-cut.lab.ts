@@ -12,7 +12,7 @@ import { startLayer } from '../kubernetes-layer.ts'
 import { createCounterVolume, untilCounting, VM_NODES } from './counter.ts'
 import { followCounter } from './counter-console.ts'
 import { DATABASE, isServing, PORT, readRows, writeRows } from './database.ts'
-import { isEqual } from './replicas.ts'
+import { isRedundant } from './replicas.ts'
 import { PATIENT } from './storage-cluster.ts'
 
 const NAMESPACE = '/api/v1/namespaces/default'
@@ -96,7 +96,7 @@ it('cuts the power of the server that runs the database and the VM while both ar
   const lastCount = await followCounter(lost, CONSOLE_PORT)
   confirmedRows = writeRows(lost)
   await expect.poll(async () => (await readRows(lost)).length, SLOWLY).toBeGreaterThan(100)
-  for (const name of ['root', databaseVolume]) await cluster.untilVolume(name, isEqual)
+  for (const name of ['root', databaseVolume]) await cluster.untilVolume(name, isRedundant)
 
   await lost.powerCut()
   acknowledgedCount = await lastCount()

@@ -1,14 +1,15 @@
 /**
- * What only DRBD 9 has: three replicas, quorum, witnesses. Part of the lab where `LAB_DRBD9_KO`
- * gives its hosts such a module.
+ * Quorum on DRBD 9: a write needs two disks or a recorded sole copy, and a writer that has neither
+ * is replaced without fencing.
  */
+import { setTimeout as delay } from 'node:timers/promises'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import type { LabCluster } from '../cluster.ts'
 import type { Lab } from '../index.ts'
 import { readSum, write } from './data.ts'
 import { createJournal } from './journal.ts'
 import { isolate, rejoin } from './partitions.ts'
-import { connectedTo, diskfulNodes, hasNoDifferences, isEqual } from './replicas.ts'
+import { diskfulNodes, hasNoDifferences, isEqual, isRedundant, writesAlone } from './replicas.ts'
 import { type StorageCluster, startStorageCluster } from './storage-cluster.ts'
 
 let storage: StorageCluster
@@ -70,6 +71,7 @@ describe('three replicas', () => {
 
   it('serve all data on another node after the primary loses power', async () => {
     // Its last report says that it lost its peers, which must not make their data count as old.
+    await cluster.untilVolume('data', isRedundant)
     isolate(lab, 'n1')
     await untilNoQuorum('data', 'n1')
     await storage.whilePoweredOff('n1', async () => {
@@ -119,6 +121,7 @@ describe('a mounted volume with a writer', () => {
   })
 
   it('fails over from a partitioned node, which rejoins without a reboot', async () => {
+    await cluster.untilVolume('files', isRedundant)
     await storage.whilePartitioned('n1', async () => {
       await storage.takeOver('files', 'n2')
       await journal.start(host('n2'))
@@ -158,48 +161,126 @@ describe('a mounted volume with a writer', () => {
   })
 })
 
-describe('two replicas and a tiebreaker', () => {
-  it('keep working with only one of the replicas', async () => {
+describe('two replicas with a writer', () => {
+  const journal = createJournal('pair', false)
+  let writer: string
+  let peer: string
+
+  /** Stops the writer for a moment, so that the disks can be compared. */
+  async function expectEveryWriteOnAllDisks(): Promise<void> {
+    await cluster.untilVolume('pair', isRedundant)
+    await journal.progress()
+    await journal.stop(host(writer))
+    await storage.expectEqualBytes('pair')
+    await journal.start(host(writer))
+  }
+
+  it('stall when the peer loses power, and go on as a recorded sole copy', async () => {
     await keelson('volume create pair --size 32MiB --class pair')
     const volume = await cluster.untilVolume('pair', isEqual)
-    expect(volume.status.replicas).toHaveLength(3)
+    expect(volume.status.replicas).toHaveLength(2)
+    ;[writer = '', peer = ''] = diskfulNodes(volume)
 
-    const [user = '', other = ''] = diskfulNodes(volume)
-    await keelson(`volume attach pair --node ${user}`)
-    await storage.whilePoweredOff(other, async () => {
-      await write(host(user), 'pair', 'with the witness')
+    await keelson(`volume attach pair --node ${writer}`)
+    await journal.start(host(writer))
+    await cluster.untilVolume('pair', isRedundant)
+
+    const stallMs = await journal.measureStallMs(async () => {
+      await host(peer).powerCut()
+      await cluster.untilVolume('pair', writesAlone(writer))
     })
-    await cluster.untilVolume('pair', isEqual)
+
+    process.stdout.write(`The writer stalled for ${(stallMs / 1_000).toFixed(1)} s\n`)
   })
 
-  it('need --force to attach on a replica that rebooted without quorum, even after the primary is confirmed off', async () => {
-    const [user = '', survivor = ''] = diskfulNodes(await cluster.untilVolume('pair', isEqual))
-    const sum = await readSum(host(user), 'pair')
-    await host(survivor).powerCut()
-    await cluster.untilVolume('pair', connectedTo(survivor, false))
-    await write(host(user), 'pair', 'to be given up')
-    await storage.whilePoweredOff(user, async () => {
-      // The tiebreaker misses the forced attach, and so keeps the generation that is given up.
-      await host(survivor).boot()
-      isolate(lab, survivor)
-      await cluster.startAgent(survivor)
-      await untilNoQuorum('pair', survivor)
-      await expect.poll(() => keelson(`node confirm-off ${user} --reason test`)).toBeDefined()
-      expect((await run(`volume attach pair --node ${survivor}`)).stderr).toContain('has no quorum')
-      await expect
-        .poll(() => keelson(`volume attach pair --node ${survivor} --force`))
-        .toBeDefined()
-      expect(await readSum(host(survivor), 'pair')).toBe(sum)
-      await write(host(survivor), 'pair', 'without quorum')
-      rejoin(lab, survivor)
+  it('require two disks again once the peer has every write', async () => {
+    await host(peer).boot()
+    await cluster.startAgent(peer)
+    await cluster.untilVolume('pair', isRedundant)
+    expect(await host(writer).ok('drbdsetup show pair')).toMatch(/quorum-minimum-redundancy\s+2;/)
+    await expectEveryWriteOnAllDisks()
+  })
+
+  it('acknowledge no write on one disk until a coordinator has recorded that', async () => {
+    await cluster.coordinator.stop()
+    lab.cut(writer, peer)
+    await host(writer).waitFor('drbdsetup status pair --verbose | grep -q quorum:no')
+
+    // The writer would have made 40 writes in this time.
+    const countBefore = journal.acknowledged.length
+    await delay(10_000)
+    expect(journal.acknowledged).toHaveLength(countBefore)
+
+    await cluster.startCoordinator()
+    await journal.progress()
+    expect((await keelson('volume show pair')).volume).toSatisfy(writesAlone(writer))
+
+    lab.heal(writer, peer)
+    await expectEveryWriteOnAllDisks()
+  })
+
+  it('fail over from a partitioned writer without fencing', async () => {
+    await storage.whilePartitioned(writer, async () => {
+      await storage.takeOver('pair', peer)
+      await journal.start(host(peer))
     })
+    ;[writer, peer] = [peer, writer]
+
+    await cluster.untilVolume('pair', isEqual)
+    await journal.stop(host(peer))
+    await expectEveryWriteOnAllDisks()
+  })
+
+  it('keep every write while a replica is moved, added and removed', async () => {
+    const spare = lab.hosts.find(({ name }) => name !== writer && name !== peer)!.name
+
+    async function expectReplicasOn(...nodes: string[]): Promise<void> {
+      await expectEveryWriteOnAllDisks()
+      const { volume } = await keelson('volume show pair')
+      expect(diskfulNodes(volume).sort()).toEqual(nodes.sort())
+    }
+
+    await keelson(`volume replica migrate pair --node ${peer} --to ${spare}`)
+    await expectReplicasOn(writer, spare)
+    await host(peer).waitFor('! drbdsetup status pair')
+
+    await keelson(`volume replica add pair --node ${peer}`)
+    await expectReplicasOn(writer, spare, peer)
+
+    await keelson(`volume replica remove pair --node ${spare}`)
+    await expectReplicasOn(writer, peer)
+    await host(spare).waitFor('! drbdsetup status pair')
+    await journal.stop(host(writer))
+  })
+
+  it('need --force to give up a sole copy, even after its node is confirmed off', async () => {
+    const sum = await write(host(writer), 'pair', 'on both disks')
+    await host(peer).powerCut()
+    await write(host(writer), 'pair', 'to be given up')
+
+    await storage.whilePoweredOff(writer, async () => {
+      await host(peer).boot()
+      await cluster.startAgent(peer)
+      await cluster.untilNode(peer, 'ONLINE')
+      await expect.poll(() => keelson(`node confirm-off ${writer} --reason test`)).toBeDefined()
+
+      const refusal = async () => (await run(`volume attach pair --node ${peer}`)).stderr
+      await expect.poll(refusal).toContain(`${writer} may have writes that ${peer} lacks`)
+      expect(await host(peer).ok('drbdadm role pair')).toBe('Secondary')
+
+      await keelson(`volume attach pair --node ${peer} --force`)
+      expect(await readSum(host(peer), 'pair')).toBe(sum)
+      await write(host(peer), 'pair', 'after the forced attach')
+    })
+
+    await cluster.untilVolume('pair', isRedundant)
     await storage.expectEqualBytes('pair')
   })
 })
 
 describe('a paused resync', () => {
   it('stays paused for a replica that is added later', async () => {
-    await keelson('volume create paused --size 16MiB --replicas 2 --no-tie-breaker')
+    await keelson('volume create paused --size 16MiB --replicas 2')
     const [node = ''] = diskfulNodes(await cluster.untilVolume('paused', isEqual))
     await keelson('volume sync suspend paused')
     await keelson('volume replica add paused --no-wait')

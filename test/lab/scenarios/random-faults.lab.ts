@@ -6,7 +6,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { seededRng } from '@keelson/shared/runtime'
 import { expect, it } from 'vitest'
 import { createJournal } from './journal.ts'
-import { diskfulNodes, hasNoDifferences, isEqual } from './replicas.ts'
+import { diskfulNodes, hasNoDifferences, isEqual, isRedundant } from './replicas.ts'
 import { startStorageCluster } from './storage-cluster.ts'
 
 const FAULTS = Number(process.env.FAULTS ?? 50)
@@ -34,9 +34,10 @@ it(`keeps every acknowledged write through ${FAULTS} faults of seed ${SEED}`, {
   for (const { journal, node } of clients) {
     await storage.takeOver(journal.volume, node)
     await journal.start(lab.host(node))
+    await cluster.untilVolume(journal.volume, isRedundant)
   }
 
-  /** The node's clients fail over to any other node, the diskless tie-breaker included. */
+  /** The node's clients fail over to any other node, even one without a replica. */
   async function loseNode(node: string, fault: typeof storage.whilePoweredOff) {
     const affected = clients.filter((client) => client.node === node)
     await fault(node, async () => {
@@ -95,7 +96,7 @@ it(`keeps every acknowledged write through ${FAULTS} faults of seed ${SEED}`, {
 
     for (const { journal } of clients) {
       await journal.progress()
-      await cluster.untilVolume(journal.volume, isEqual)
+      await cluster.untilVolume(journal.volume, isRedundant)
     }
   }
 

@@ -3,8 +3,8 @@ import { afterAll, beforeAll, expect, it } from 'vitest'
 import { OUTSIDE } from '../lab.ts'
 import { readSum, write } from './data.ts'
 import { isolate, rejoin } from './partitions.ts'
-import { connectedTo, diskfulNodes, isEqual } from './replicas.ts'
-import { type StorageCluster, startStorageCluster } from './storage-cluster.ts'
+import { connectedTo, diskfulNodes, isEqual, isRedundant } from './replicas.ts'
+import { PATIENT, type StorageCluster, startStorageCluster } from './storage-cluster.ts'
 
 let storage: StorageCluster
 beforeAll(async () => {
@@ -22,7 +22,10 @@ async function refusalOf(command: string): Promise<string> {
 
 it("refuses a second writer if the first writer's node never acknowledged its detach", async () => {
   const { cluster, keelson, lab } = storage
-  await keelson('volume create silent --size 16MiB --class pair --no-tie-breaker')
+
+  // With quorum, the first writer could not write alone, and would be replaced.
+  await keelson(`class create unguarded --replicas 2 --quorum off ${PATIENT}`)
+  await keelson('volume create silent --size 16MiB --class unguarded')
 
   const [first = '', second = ''] = diskfulNodes(await cluster.untilVolume('silent', isEqual))
   const writer = lab.host(first)
@@ -75,7 +78,7 @@ it('keeps the only current replica until a move has copied its writes', async ()
   await keelson('volume create alone --size 16MiB --class pair')
 
   const [current = '', stale = ''] = diskfulNodes(await cluster.untilVolume('alone', isEqual))
-  const tiebreaker = lab.hosts.find(({ name }) => name !== current && name !== stale)!.name
+  const spare = lab.hosts.find(({ name }) => name !== current && name !== stale)!.name
   await storage.takeOver('alone', current)
   await write(lab.host(current), 'alone', 'on both replicas')
 
@@ -84,27 +87,31 @@ it('keeps the only current replica until a move has copied its writes', async ()
     sum = await write(lab.host(current), 'alone', 'on one replica')
     isolate(lab, current)
   })
-  await cluster.untilVolume('alone', connectedTo(stale, true))
 
-  // An empty replica on the tiebreaker's node would give the stale one quorum.
-  const move = `volume replica migrate alone --node ${current} --to ${tiebreaker}`
+  await keelson('volume detach alone')
+  const removal = `volume replica remove alone --node ${current} --no-wait`
+  expect(await refusalOf(removal)).toContain('it is the sole copy')
+
+  // The empty target reaches only the stale replica. Their two disks must prove nothing.
+  await keelson(`volume replica migrate alone --node ${current} --to ${spare} --no-wait`)
+  await cluster.untilVolume('alone', connectedTo(spare, true))
+
+  const attachStale = `volume attach alone --node ${stale} --no-wait`
   const reason = `${current} may have writes that ${stale} lacks`
-  expect(await refusalOf(`${move} --no-wait`)).toContain(reason)
-
-  await keelson('volume detach alone --no-wait')
+  expect(await refusalOf(attachStale)).toContain(reason)
   await storage.whilePoweredOff(current, async () => {
-    expect(await refusalOf(`volume attach alone --node ${stale} --no-wait`)).toContain(current)
+    expect(await refusalOf(attachStale)).toContain(reason)
   })
-  expect(await refusalOf(`${move} --no-wait`)).toContain(current)
 
   rejoin(lab, current)
-  await cluster.untilVolume('alone', isEqual)
-  await keelson(move)
+  const moved = await cluster.untilVolume(
+    'alone',
+    (found) => !found.status.move && isRedundant(found),
+  )
 
-  const moved = await cluster.untilVolume('alone', (found) => !found.status.move && isEqual(found))
-  expect(diskfulNodes(moved).sort()).toEqual([stale, tiebreaker].sort())
+  expect(diskfulNodes(moved).sort()).toEqual([stale, spare].sort())
 
-  await storage.takeOver('alone', tiebreaker)
-  expect(await readSum(lab.host(tiebreaker), 'alone')).toBe(sum)
+  await storage.takeOver('alone', spare)
+  expect(await readSum(lab.host(spare), 'alone')).toBe(sum)
   await storage.expectEqualBytes('alone')
 })

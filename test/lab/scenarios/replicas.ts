@@ -1,6 +1,6 @@
 /** What a scenario waits for in the replicas of a volume. */
 
-/** A replica as the command line prints it; one that only votes has no disk. */
+/** A replica as the command line prints it; a client has no disk. */
 interface Replica {
   readonly node: string
   readonly role: string
@@ -17,7 +17,18 @@ interface Peer {
 
 /** The part of a volume that this is about. */
 interface Volume {
-  readonly status: { readonly phase: string; readonly replicas: readonly Replica[] }
+  readonly status: {
+    readonly phase: string
+    readonly replicas: readonly Replica[]
+    readonly retiredNodes?: readonly string[]
+    readonly soleCopies?: readonly SoleCopy[]
+  }
+}
+
+interface SoleCopy {
+  readonly node: string
+  readonly stage: string
+  readonly remote?: boolean
 }
 
 const peersOf = ({ status }: Volume) =>
@@ -63,6 +74,25 @@ export function isEqual(volume: Volume): boolean {
     phase === 'VOLUME_PHASE_READY' &&
     replicas.every(({ node, replication }) => isCurrent({ ...replication, node })) &&
     peersOf(volume).every((peer) => peer.connection === 'Connected' && isCurrent(peer))
+  )
+}
+
+/** Whether the coordinator has recorded that the node writes without quorum. */
+export function writesAlone(node: string): (volume: Volume) => boolean {
+  return ({ status: { soleCopies = [] } }) =>
+    soleCopies.some((copy) => copy.node === node && copy.stage === 'SOLE_COPY_STAGE_ALONE')
+}
+
+/**
+ * Whether the coordinator also knows that the replicas are equal, which a failover needs. A
+ * diskless writer is always listed as a sole copy.
+ */
+export function isRedundant(volume: Volume): boolean {
+  const { retiredNodes = [], soleCopies = [] } = volume.status
+  return (
+    isEqual(volume) &&
+    retiredNodes.length === 0 &&
+    soleCopies.every(({ remote, stage }) => remote && stage === 'SOLE_COPY_STAGE_GUARDED')
   )
 }
 

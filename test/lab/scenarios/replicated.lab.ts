@@ -8,7 +8,7 @@ import { type LabCluster, startLabCluster } from '../cluster.ts'
 import { FULL_MATRIX, type Lab, startLab } from '../index.ts'
 import { readSum, write } from './data.ts'
 import { itInFull } from './in-full.ts'
-import { connectedTo, diskfulNodes, isEqual } from './replicas.ts'
+import { diskfulNodes, isEqual, isRedundant, writesAlone } from './replicas.ts'
 
 /** Kinds of pools; LAB_POOLS names others. */
 const KINDS = (process.env.LAB_POOLS ?? (FULL_MATRIX ? 'LVM_THIN ZFS_THIN' : 'ZFS_THIN')).split(' ')
@@ -50,8 +50,7 @@ describe.each(KINDS)('a replicated volume in %s pools', (kind) => {
   }
 
   it('starts in sync on two nodes without an initial resync', async () => {
-    // Without quorum DRBD 8.4 and 9 behave alike. `quorum.lab.ts` covers the tie-breaker.
-    await keelson('volume create data --size 128MiB --replicas 2 --pool fast --no-tie-breaker')
+    await keelson('volume create data --size 128MiB --replicas 2 --pool fast')
     const { volume } = await keelson('volume show data')
     expect(volume.status.phase).toBe('VOLUME_PHASE_READY')
     expect(diskfulNodes(volume).sort()).toEqual(['n1', 'n2'])
@@ -72,12 +71,12 @@ describe.each(KINDS)('a replicated volume in %s pools', (kind) => {
     sum = await write(host('n2'), 'data', 'second')
   })
 
-  it('keeps working while the replication link is cut, and resyncs afterwards', async () => {
+  it('goes on as a sole copy while the replication link is cut, and resyncs afterwards', async () => {
     lab.cut('n1', 'n2')
     sum = await write(host('n2'), 'data', 'while cut')
-    await cluster.untilVolume('data', connectedTo('n1', false))
+    expect((await keelson('volume show data')).volume).toSatisfy(writesAlone('n2'))
     lab.heal('n1', 'n2')
-    await cluster.untilVolume('data', isEqual)
+    await cluster.untilVolume('data', isRedundant)
     await keelson('volume detach data')
     await keelson('volume attach data --node n1')
     expect(await readSum(host('n1'), 'data')).toBe(sum)
@@ -88,20 +87,50 @@ describe.each(KINDS)('a replicated volume in %s pools', (kind) => {
     await host('n1').powerCut()
     await cluster.untilNode('n1', 'OFFLINE')
 
-    const careful = await cluster.run('volume', 'attach', 'data', '--node', 'n2')
-    expect(careful.code).not.toBe(0)
-    await keelson('volume attach data --node n2 --force')
+    // DRBD 9 needs no fencing here, which `quorum.lab.ts` covers.
+    if (!process.env.LAB_DRBD9_KO) {
+      const careful = await cluster.run('volume', 'attach', 'data', '--node', 'n2')
+      expect(careful.stderr).toContain('may still write')
+    }
+
+    await expect.poll(() => keelson('node confirm-off n1')).toBeDefined()
+    await keelson('volume attach data --node n2')
     expect(await readSum(host('n2'), 'data')).toBe(sum)
     sum = await write(host('n2'), 'data', 'without n1')
   })
 
-  it('is brought up by a node that boots without a coordinator', async () => {
+  it('is not written by a replaced primary that boots without a coordinator', async () => {
     await cluster.coordinator.stop()
     await host('n1').boot()
     await cluster.startAgent('n1')
+
+    // The link appears when the agent has given up waiting for the peer, which refuses it.
+    await host('n1').waitFor('test -e /run/keelson/volumes/data')
+    await host('n1').ok('sleep 3; drbdadm role data | grep ^Secondary')
+
+    await cluster.startCoordinator()
+    await cluster.untilVolume('data', isRedundant)
+  })
+
+  it('stalls without a coordinator until its peer has booted again', async () => {
+    await cluster.coordinator.stop()
+    await host('n1').powerCut()
+
+    let isWritten = false
+    const writing = write(host('n2'), 'data', 'without a coordinator').then((written) => {
+      isWritten = true
+      sum = written
+    })
+
+    await host('n1').boot()
+    await host('n2').waitFor('drbdadm cstate data | grep -x -e WFConnection -e Connecting')
+    expect(isWritten).toBe(false)
+
+    await cluster.startAgent('n1')
+    await writing
     await host('n1').waitFor('drbdadm dstate data | grep -x UpToDate/UpToDate')
     await cluster.startCoordinator()
-    await cluster.untilVolume('data', isEqual)
+    await cluster.untilVolume('data', isRedundant)
   })
 
   it('grows while it is in use', async () => {

@@ -146,9 +146,10 @@ it('traffic stops when the WireGuard interface is gone, until the agent restores
 })
 
 it('a node encrypts its traffic after a reboot, even without a coordinator', async () => {
-  await cluster.coordinator.stop()
+  // A write on one disk needs the coordinator's grant.
   await n2.powerCut()
   await writeMarker(n1, 'data')
+  await cluster.coordinator.stop()
   await n2.boot()
   await n2.ok(START_HOST)
   await cluster.startAgent('n2')
