@@ -1,15 +1,9 @@
 /** The only place that decides on how many disks a write has to be. */
+
 import { isDiskful, type QuorumMode, type Replica, type Volume } from '@keelson/shared/model'
 import type { StateView } from './cluster-state.ts'
+import { copiesFor, recordedCopies } from './copies.ts'
 import { parkedNode, replicationProfileOf } from './replication.ts'
-
-/** A replicated write is never on fewer disks without a recorded sole copy. */
-export const MINIMUM_COPIES = 2
-
-/** The disks that a write needs if there are this many data replicas. */
-export function copiesFor(replicaCount: number): number {
-  return Math.max(MINIMUM_COPIES, Math.floor(replicaCount / 2) + 1)
-}
 
 /** The quorum mode of the volume's storage class. */
 export function quorumModeOf(state: StateView, volume: Volume): QuorumMode {
@@ -27,11 +21,6 @@ export function stayingReplicas(state: StateView, volume: Volume): readonly Repl
 /** The disks that the next write needs. The target of a move does not raise the number. */
 export function wantedCopies(state: StateView, volume: Volume): number {
   return copiesFor(Math.min(volume.spec.replicas, stayingReplicas(state, volume).length))
-}
-
-/** The disks that have each earlier write, unless a sole copy is recorded. */
-export function recordedCopies({ status }: Volume): number {
-  return status.copies ?? MINIMUM_COPIES
 }
 
 /** Whether the volume is not meant to wait for a second disk. */

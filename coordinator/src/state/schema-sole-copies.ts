@@ -15,7 +15,7 @@ import {
   type Volume,
   wasProvisioned,
 } from '@keelson/shared/model'
-import { copiesFor, MINIMUM_COPIES, recordedCopies } from './quorum.ts'
+import { copiesFor, MINIMUM_COPIES, recordedCopies } from './copies.ts'
 
 interface OldReplica extends Replica {
   /** The last report that had the state of the disk. */

@@ -36,6 +36,10 @@ const ACTIONS: readonly (readonly [RegExp, Action])[] = [
     /^volume replica remove (\S+) --node (\S+)$/,
     (run, volume, node) => send(run, 'RemoveReplica', { volume, node }),
   ],
+  [
+    /^volume migrate (\S+) --replicas 3$/,
+    (run, volume) => send(run, 'MigrateVolume', { volume, replicas: 3, leaveSnapshots: false }),
+  ],
   [/^cluster start$/, startCluster],
 ]
 

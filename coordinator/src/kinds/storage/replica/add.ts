@@ -2,6 +2,7 @@
  * Adds and removes replicas. A new replica counts toward `spec.replicas` at once, and its operation
  * ends when it has synced.
  */
+
 import { KeelsonError } from '@keelson/shared/errors'
 import {
   isClearingForRollback,
@@ -58,6 +59,7 @@ import {
   volumeSubject,
 } from './volume-record.ts'
 import { replicaWaits, syncWait } from './waits.ts'
+import { isReplaced } from './writers.ts'
 
 const MAXIMUM_REPLICAS = 8
 
@@ -350,7 +352,10 @@ function requireRemovalAllowed(state: StateView, volume: Volume, leaving: Replic
   }
 
   requireAvailable(state, volume, 'remove-replica', `cannot lose its replica on ${node}`)
-  if (isUsedOn(volume, node)) refuseVolumeInUse(volume, `is used on ${node}`, 'detach it first')
+
+  if (isUsedOn(volume, node) && !isReplaced(volume, node)) {
+    refuseVolumeInUse(volume, `is used on ${node}`, 'detach it first')
+  }
 
   const vm = vmRequiringLocalReplica(state, volume, node)
   if (vm !== undefined) {

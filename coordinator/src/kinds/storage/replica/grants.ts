@@ -2,6 +2,7 @@
  * Decides when a writer may continue without quorum, and when it has to require quorum again. Any
  * confirmed writer could be granted that safely; the waits here only prefer two disks to one.
  */
+
 import {
   isDiskful,
   type PossibleWriter,
@@ -29,6 +30,7 @@ import {
   withSoleCopy,
 } from './sole-copies.ts'
 import { findReplica } from './status.ts'
+import { isNodeLost } from './unreachable-node.ts'
 import { activeWriters } from './writers.ts'
 
 /** How long a writer waits for peers that are online. A VM restarts beside them sooner. */
@@ -102,18 +104,21 @@ function mayWriteAlone(
   const stage = findSoleCopy(volume, writer.node)?.stage
   if (!isReporting(state, replica)) return stage === 'Alone'
 
-  // Of two primaries, either may have the guest, and the other would miss its writes.
-  const isDualPrimary = activeWriters(volume).length > 1 || volume.status.attachments?.length === 2
-  if (isDualPrimary) return false
+  if (!mayLeaveSecondPrimary(state, volume, writer.node)) return false
 
   // DRBD 9 can demote a frozen primary by force, whereas 8.4 has to finish its writes.
   const needsToWrite = writer.stage === 'Attached' || isLimitedToTwoNodes(state, volume)
   if (!needsToWrite && stage !== 'Alone') return false
 
-  // Without quorum, DRBD hangs on a primary whose disk has failed.
+  // Without quorum, DRBD hangs on a primary whose disk has failed. One that is syncing goes on.
   const inSyncCount = inSyncWith(state, volume, replica).length
-  const hasData = isDiskful(replica) ? hasUsableData(volume, replica) : inSyncCount > 0
-  if (!hasData) return stage === 'Alone' && !hasLostDisk(replica)
+  const hasFailed = hasLostDisk(replica) && replica.replication?.disk !== 'Inconsistent'
+  if (hasFailed) return stage === 'Alone' && findSoleCopy(volume, writer.node)?.remote === true
+  if (inSyncCount === 0) return stage === 'Alone'
+
+  // A node that is not primary yet has to be promoted on its own data, if it has a replica.
+  const isPrimary = replica.replication?.role === 'Primary'
+  if (isDiskful(replica) && !isPrimary && !hasUsableData(volume, replica)) return stage === 'Alone'
 
   // A resize makes the peers Inconsistent, and the writer's DRBD does not always notice.
   if (isDiskful(replica) && isGrowing(volume)) return true
@@ -123,6 +128,20 @@ function mayWriteAlone(
   // A diskless writer keeps quorum through a peer that has it.
   if (!isDiskful(replica) && replica.replication?.quorum !== false) return false
   return !shouldAwaitPeers(state, volume, replica, now)
+}
+
+/**
+ * Of two primaries, either may have the guest, and the other would miss its writes. Only the source
+ * of a pair may go on, and only without its target's node: that target cannot write by itself.
+ */
+function mayLeaveSecondPrimary(state: StateView, volume: Volume, node: string): boolean {
+  const second = activeWriters(volume).find((writer) => writer.node !== node)?.node
+  if (second === undefined) return true
+
+  const isSource = volume.status.attachments?.[0]?.node === node
+  const isPair = stayingReplicas(state, volume).length === 2 && !findSoleCopy(volume, second)
+  const hasLeft = isNodeLost(state, volume, second) || findSoleCopy(volume, node)?.stage === 'Alone'
+  return isSource && isPair && hasLeft
 }
 
 function isGrowing({ spec, status }: Volume): boolean {

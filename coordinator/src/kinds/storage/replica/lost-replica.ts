@@ -11,9 +11,16 @@ import { findReplica, unlessEmpty, withStatus } from './status.ts'
 export function mayHaveOnlyCopy(state: StateView, volume: Volume, replica: Replica): boolean {
   const { discardingNode, retiredNodes = [], soleCopies = [] } = volume.status
   const { node } = replica
-  const others = [...dataReplicas(volume), ...retiredReplicas(volume)].filter(
+
+  // A node that was deleted as lost keeps its records for a moment.
+  const isLost = (other: Replica): boolean =>
+    state.nodes.get(other.node)?.meta.deletionRequestedAt !== undefined
+
+  const peers = [...dataReplicas(volume), ...retiredReplicas(volume)].filter(
     (other) => other.node !== node,
   )
+
+  const others = peers.filter((peer) => !isLost(peer))
 
   if (!others.some(hasSynced)) return true
   if (node === discardingNode || replica.drbdNodeId === undefined) return false
@@ -23,9 +30,13 @@ export function mayHaveOnlyCopy(state: StateView, volume: Volume, replica: Repli
   if (replicasWithAllWrites(state, volume).some((other) => other.node !== node)) return false
 
   // A remote writer's writes can be on any one disk.
-  if (soleCopies.length > 0) return soleCopies.some((copy) => copy.remote && copy.node !== node)
+  if (soleCopies.length > 0) {
+    return soleCopies.some((copy) => copy.remote && (copy !== own || copy.stage !== 'Guarded'))
+  }
 
-  const goneCount = retiredNodes.length - retiredReplicas(volume).length
+  const goneCount =
+    retiredNodes.length - retiredReplicas(volume).length + peers.filter(isLost).length
+
   const failed = others.filter(({ phase }) => phase === 'Failed')
   return 1 + goneCount + failed.length >= recordedCopies(volume)
 }

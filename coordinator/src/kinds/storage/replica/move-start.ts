@@ -149,9 +149,9 @@ export function hasOnlySnapshotsOn(state: StateView, volume: Volume, node: strin
 }
 
 /**
- * Chooses the target for the `leaving` replica, and starts the operation that moves it and the given
- * snapshots. The caller must have checked that the replica can move. Any error is raised before the
- * draft is changed.
+ * Chooses the target for the `leaving` replica, and starts the operation that moves it and the
+ * given snapshots. The caller must have checked that the replica can move. Any error is raised
+ * before the draft is changed.
  */
 export function beginMove(
   draft: Draft,

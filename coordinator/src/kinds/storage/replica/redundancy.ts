@@ -2,6 +2,7 @@
  * Proves from fresh reports how many disks have every write. That ends sole copies, and releases
  * retired replicas for deletion.
  */
+
 import type { Replica, Volume } from '@keelson/shared/model'
 import {
   MINIMUM_COPIES,
@@ -14,8 +15,9 @@ import {
 import { isOnline } from '../../common/lookup.ts'
 import { hasUsableData, inSyncWith, isCurrent } from './current-replicas.ts'
 import { hasApplied, isFresh } from './epochs.ts'
+import { retiredReplicas } from './retirement.ts'
 import { canEnforceCopies, soleCopyOn } from './sole-copies.ts'
-import { findReplica, withStatus } from './status.ts'
+import { findReplica, unlessEmpty, withStatus } from './status.ts'
 import { activeWriters } from './writers.ts'
 
 /** Evidence that several disks have every write. */
@@ -45,10 +47,14 @@ export function recordRedundancy(state: StateView, original: Volume, now: number
     ({ node, phase }) => isOnline(state, node) && phase !== 'Failed',
   )
 
-  const releasesRetired = retiredNodes && proof.diskCount >= Math.min(wanted, usable.length)
-  const released = releasesRetired ? withStatus(volume, { retiredNodes: undefined }) : volume
+  const hasEnoughDisks = proof.diskCount >= Math.min(wanted, usable.length)
 
-  return withWitnessesListed(released, proof, { mustList: Boolean(releasesRetired), now })
+  // A lost one has no data to keep.
+  const kept = hasEnoughDisks ? [] : retiredReplicas(volume).map(({ node }) => node)
+  const mustList = kept.length < (retiredNodes?.length ?? 0)
+  const released = mustList ? withStatus(volume, { retiredNodes: unlessEmpty(kept) }) : volume
+
+  return withWitnessesListed(released, proof, { mustList, now })
 }
 
 function withCopies(volume: Volume, copies: number): Volume {

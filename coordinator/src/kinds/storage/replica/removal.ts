@@ -19,6 +19,7 @@ import type { Draft, StateView } from '../../../state/index.ts'
 import { parkedNode } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
 import { replicasWithAllWrites } from './current-replicas.ts'
+import { isFresh } from './epochs.ts'
 import { dataReplicas, describeReplicaPhases, hasSynced } from './preconditions.ts'
 import { whyNotCurrent } from './proof.ts'
 import { withRetiredNode } from './retirement.ts'
@@ -104,8 +105,9 @@ function whyDataReplicaNeeded(
   return (
     whyUnreported(state, volume) ??
     whyPrimaryWouldHang(state, volume, replica) ??
-    whyLastCurrent(state, volume, replica, others) ??
-    (isNew ? undefined : whyNeededForRedundancy(state, volume, replica, others))
+    whySoleCopy(state, volume, replica) ??
+    (isNew ? undefined : whyNeededForRedundancy(state, volume, replica, others)) ??
+    whyLastCurrent(state, volume, replica, others)
   )
 }
 
@@ -118,9 +120,19 @@ function hasNoWritesOfItsOwn(state: StateView, volume: Volume, replica: Replica)
   const others = dataReplicas(volume).filter(({ node }) => node !== replica.node)
   if (canStartFromSnapshot(state, volume, others)) return true
 
-  // Each writer beside a parked source is listed, so nothing was written since this move began.
-  const isTargetOfPair = parkedNode(state, volume) !== undefined && move?.toNode === replica.node
-  return isTargetOfPair && !soleCopies && activeWriters(volume).length === 0
+  // The source of a move on DRBD 8.4 has taken no write since it was parked, and cannot rejoin.
+  const parked = parkedNode(state, volume)
+  if (parked === replica.node) {
+    const isSoleCopy = soleCopies?.some(({ node }) => node === parked)
+    return !isSoleCopy && replicasWithAllWrites(state, volume).length >= 2
+  }
+
+  if (parked === undefined || move?.toNode !== replica.node) return false
+
+  // Each writer beside a parked source is listed, so the entries show whether there was one.
+  const isEmpty = isFresh(state, replica) && !hasSynced(replica)
+  const wasWritten = soleCopies?.some(({ node }) => node !== parked) ?? false
+  return activeWriters(volume).length === 0 && (isEmpty || !wasWritten)
 }
 
 /** Raises FAILED_PRECONDITION with the reason `breaks-redundancy` unless the replica can go. */
@@ -283,6 +295,21 @@ function isHealthy(state: StateView, { status }: Volume, { node, phase }: Replic
   return phase === 'Ready' && isOnline(state, node) && node !== status.discardingNode
 }
 
+function whySoleCopy(
+  state: StateView,
+  volume: Volume,
+  { node }: Replica,
+): RemovalObstacle | undefined {
+  const soleCopy = findSoleCopy(volume, node)
+  if (!soleCopy || soleCopy.remote) return undefined
+
+  const remedy = isOnline(state, node)
+    ? 'wait until another replica is in sync'
+    : `bring ${node} back, or give up its writes: keelson node delete ${node} --lost --accept-data-loss`
+
+  return { problem: 'it is the sole copy', remedy }
+}
+
 /** Why none of the `others` could be proven current once `leaving` is retired, if that is so. */
 function whyLastCurrent(
   state: StateView,
@@ -290,11 +317,6 @@ function whyLastCurrent(
   leaving: Replica,
   others: readonly Replica[],
 ): RemovalObstacle | undefined {
-  const soleCopy = findSoleCopy(volume, leaving.node)
-  if (soleCopy && !soleCopy.remote) {
-    return { problem: 'it is the sole copy', remedy: 'wait until another replica is in sync' }
-  }
-
   const [healthy] = others.filter((replica) => isHealthy(state, volume, replica))
   if (!healthy) return { problem: `no other is healthy: ${describeReplicaPhases(others)}` }
 

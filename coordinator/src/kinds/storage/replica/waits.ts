@@ -11,7 +11,7 @@ import { findUnconfirmingSource } from './completion.ts'
 import { disconnectedReplicaPair } from './connections.ts'
 
 /**
- * Lists the reasons why an operation has to wait for the volume's replicas: one for each replica that
+ * Lists the reasons why an operation has to wait for the volume's replicas: one for each that
  * is offline, not Ready, unconfirmed, too small or disconnected.
  */
 export function replicaWaits(state: StateView, volume: Volume): readonly Wait[] {

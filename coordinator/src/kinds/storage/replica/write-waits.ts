@@ -7,7 +7,7 @@ import { inSyncWith, replicasWithAllWrites } from './current-replicas.ts'
 import { type Obstacle, whyNoneCurrent, whyNotCurrent } from './proof.ts'
 import { findSoleCopy } from './sole-copies.ts'
 import { findReplica } from './status.ts'
-import { activeWriters, findWriter } from './writers.ts'
+import { activeWriters, findWriter, mayStillWrite } from './writers.ts'
 
 /** The type of the condition, which a volume has only while it is False. */
 export const WRITABLE = 'Writable'
@@ -24,9 +24,7 @@ export function whyNotWritable(state: StateView, volume: Volume): Obstacle | und
 
 function whyWriterWaits(state: StateView, volume: Volume, replica: Replica): Obstacle | undefined {
   const { node, replication } = replica
-  if (!isOnline(state, node)) {
-    return { problem: `${node} is offline`, remedy: `bring ${node} back, or use another node` }
-  }
+  if (!isOnline(state, node)) return whyOfflineWriterWaits(state, volume, node)
 
   const { isUnconfirmed, stage } = findWriter(volume, node) ?? {}
   const isGranted = findSoleCopy(volume, node)?.stage === 'Alone'
@@ -43,6 +41,19 @@ function whyWriterWaits(state: StateView, volume: Volume, replica: Replica): Obs
     problem: `${node} reaches ${lacksData ? 'no replica' : 'too few replicas'} with every write`,
     remedy: describeMissingPeers(state, volume, replica),
   }
+}
+
+function whyOfflineWriterWaits(state: StateView, volume: Volume, node: string): Obstacle {
+  const problem = `${node} is offline`
+  if (replicasWithAllWrites(state, volume).length === 0) {
+    return whyNoneCurrent(state, volume) ?? { problem, remedy: `bring ${node} back` }
+  }
+
+  const alternative = mayStillWrite(state, volume, node)
+    ? `if it is off: keelson node confirm-off ${node}`
+    : 'use another node'
+
+  return { problem, remedy: `bring ${node} back, or ${alternative}` }
 }
 
 function whyUnproven(state: StateView, volume: Volume, replica: Replica): Obstacle | undefined {

@@ -12,7 +12,7 @@ import { dualPrimaryCopies, writesAloneByDesign } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
 import { inSyncWith, isCurrent } from './current-replicas.ts'
 import { hasApplied, isFresh, withNewEpoch } from './epochs.ts'
-import { afterConfirmation, afterRelease, withoutSoleCopy } from './sole-copies.ts'
+import { afterConfirmation, afterRelease, findSoleCopy, withoutSoleCopy } from './sole-copies.ts'
 import { findReplica, withStatus } from './status.ts'
 import { isConfirmedOff } from './unreachable-node.ts'
 import { activeWriters, findWriter, isOutvoted, lacksDisks, withWriter } from './writers.ts'
@@ -73,9 +73,9 @@ export function replaceLostWriters(state: StateView, original: Volume): Volume {
   for (const { node, stage } of original.status.writers ?? []) {
     if (stage !== 'Detaching' || isOnline(state, node)) continue
 
-    // The node has the stored configuration at best, so judge it by that.
+    // The stored record has the node's last configuration, and this one the latest reports.
     const stored = state.volumes.get(volume.meta.name) ?? volume
-    const wasOutvoted = isOutvoted(state, stored, node)
+    const wasOutvoted = isOutvoted(state, stored, node) || isOutvoted(state, volume, node)
     const isMember = (findReplica(volume, node)?.phase ?? 'Deleting') !== 'Deleting'
     if (wasOutvoted || !isMember || isConfirmedOff(state, volume, node)) {
       volume = withWriter(volume, node, {
@@ -119,16 +119,17 @@ function isRefusedByEnough(state: StateView, volume: Volume, node: string): bool
 }
 
 /**
- * Two primaries of DRBD 8.4 that have lost each other are frozen, and cannot reconnect or be
- * demoted. Neither has completed a write since, so the detached one fails its pending I/O.
+ * Two primaries of DRBD 8.4 that have lost each other cannot reconnect, and a frozen one cannot be
+ * demoted. The detached one is therefore told to fail its pending I/O.
  */
 export function separateFrozenPrimaries(state: StateView, volume: Volume): Volume {
-  const { discardingNode, soleCopies } = volume.status
+  const { discardingNode } = volume.status
   const writers = activeWriters(volume)
   const detached = writers.find(({ stage }) => stage === 'Detaching')
-  if (!detached || writers.length < 2 || soleCopies || discardingNode !== undefined) return volume
+  if (!detached || writers.length < 2 || discardingNode !== undefined) return volume
+  if (findSoleCopy(volume, detached.node)) return volume
 
-  // The other one cannot write either, because it needs this node's disk.
+  // Without a grant, it has completed no write that the other one lacks.
   const [own, other] = [detached, writers.find((writer) => writer !== detached)!].map(({ node }) =>
     findReplica(volume, node),
   )
@@ -172,6 +173,7 @@ function acceptsSecondPrimary(state: StateView, volume: Volume, writer: Possible
   const source = findReplica(volume, writer.node)
   if (!source || writer.stage !== 'Attached' || writer.isUnconfirmed) return false
   if (writesAloneByDesign(state, volume)) return true
+  if (findSoleCopy(volume, writer.node)?.stage === 'Alone') return false
 
   // DRBD applies a quorum setting only while it has the disks for it.
   const hasDisks = inSyncWith(state, volume, source).length >= dualPrimaryCopies(state, volume)

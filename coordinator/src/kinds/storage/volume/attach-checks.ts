@@ -104,7 +104,7 @@ function requireLocalData(
   )
 }
 
-/** Raises FAILED_PRECONDITION unless a diskless node has a replica with every write to read from. */
+/** Raises FAILED_PRECONDITION unless a diskless node can read from a current replica. */
 function requireRemoteData(state: StateView, volume: Volume, node: string): void {
   const { meta, status } = volume
   const { discardingNode } = status

@@ -9,7 +9,7 @@ import { createDraft, type Draft, type StateView } from '../../../state/index.ts
 import { assignmentRecordId } from '../../common/assignment.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
 import { isOnline } from '../../common/lookup.ts'
-import { mayHoldVm } from '../../vms/vm/possible-guests.ts'
+import { mayHoldVm } from '../../common/possible-guests.ts'
 import { withStatus } from '../replica/status.ts'
 import { putVolume } from '../replica/volume-record.ts'
 import { cancelDetach, detachFrom } from './attach.ts'

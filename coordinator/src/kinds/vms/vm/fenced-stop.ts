@@ -2,45 +2,22 @@
  * Finishes the stop or deletion of a VM whose node is offline, and so cannot confirm it. This needs
  * the same proof as a failover, because the VM's disks and addresses become free for other uses.
  */
+
 import type { VirtualMachine } from '@keelson/shared/model'
-import { createDraft, createSelection, type Draft, type StateView } from '../../../state/index.ts'
+import { createDraft, type Draft, type StateView } from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
 import { includeDecision } from '../../common/compose.ts'
-import { currentOffConfirmation, findVm } from '../../common/lookup.ts'
+import { findVm } from '../../common/lookup.ts'
 import { releaseVolume } from '../../storage/volume/deferred-detach.ts'
 import { isWriterFencedOrOutvoted } from '../../storage/volume/exclusive-access.ts'
 import { LIBVIRT } from './libvirt.ts'
 import { recordQuorumLoss } from './migration.ts'
-import { asStoppingOnOfflineNode, awaitsStop, isHaltedOrDeleted } from './pending-stop.ts'
+import { asStoppingOnOfflineNode, isHaltedOrDeleted } from './pending-stop.ts'
 import { refuseVm, withoutPlacement } from './place.ts'
 import { whyNoQuorumFailover } from './quorum-failover.ts'
 import { decideReportVirtualMachine } from './report.ts'
+import { isOnPoweredOffNode } from './stop-candidates.ts'
 import { emitHaltedEvent } from './update.ts'
-
-const stoppingVms = createSelection(awaitsStop)
-
-/** The VMs whose stop can finish now, because their node is confirmed to be powered off. */
-export function stopsOnPoweredOffNodes(state: StateView): readonly string[] {
-  return stopsOnOfflineNodes(state)
-    .filter((vm) => isOnPoweredOffNode(state, vm))
-    .map(({ meta }) => meta.name)
-}
-
-/** The VMs whose stop can finish if their node stays without quorum for the failover delay. */
-export function stopsWithoutQuorum(state: StateView): readonly string[] {
-  return stopsOnOfflineNodes(state)
-    .filter((vm) => !whyNoQuorumFailover(state, vm))
-    .map(({ meta }) => meta.name)
-}
-
-function stopsOnOfflineNodes(state: StateView): readonly VirtualMachine[] {
-  const stopping = stoppingVms(state.virtualMachines)
-  return stopping.flatMap((vm) => asStoppingOnOfflineNode(state, vm) ?? [])
-}
-
-function isOnPoweredOffNode(state: StateView, { status }: VirtualMachine): boolean {
-  return currentOffConfirmation(state.nodes.get(status.node)) !== undefined
-}
 
 /** Records that a VM's guest has ended on its fenced node. FAILED_PRECONDITION without proof. */
 export function decideFinishVmStop(

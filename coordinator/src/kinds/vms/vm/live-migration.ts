@@ -15,10 +15,10 @@ import {
 import { type AssignmentRecord, assignmentRecordId } from '../../common/assignment.ts'
 import { currentOffConfirmation, isOnline } from '../../common/lookup.ts'
 import type { Report } from '../../common/on-nodes.ts'
+import { mayHoldVm } from '../../common/possible-guests.ts'
 import { isReplicated } from '../../storage/volume/attach.ts'
 import { liveMigrationTarget } from './migratability.ts'
 import { endMigration } from './migration.ts'
-import { mayHoldVm } from './possible-guests.ts'
 
 /**
  * The fields of the VM's desired state on `node` that give the node its role in a migration or

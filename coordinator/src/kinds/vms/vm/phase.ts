@@ -7,9 +7,9 @@ import type {
 } from '@keelson/shared/model'
 import type { PowerState, StateView } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
+import { mayHoldVm } from '../../common/possible-guests.ts'
 import { isWithheld } from '../../common/vm-holds.ts'
 import { LIBVIRT } from './libvirt.ts'
-import { mayHoldVm } from './possible-guests.ts'
 
 /** Whether the run policy requires a node and a reservation. */
 export function needsPlacement({ runPolicy }: Pick<VirtualMachineSpec, 'runPolicy'>): boolean {

@@ -4,14 +4,14 @@
  */
 import type { StateView } from '../../../state/index.ts'
 import { currentOffConfirmation, isOnline } from '../../common/lookup.ts'
+import { mayHoldVm } from '../../common/possible-guests.ts'
 import { refuseOccupied } from '../../common/refuse.ts'
 import { vmsWithoutQuorum } from './failover-candidates.ts'
 import { failoverDelayMs } from './failover-delay.ts'
-import { stopsWithoutQuorum } from './fenced-stop.ts'
 import { LIBVIRT } from './libvirt.ts'
 import { isActiveOnNode } from './phase.ts'
-import { mayHoldVm } from './possible-guests.ts'
 import { whyNoQuorumFailover } from './quorum-failover.ts'
+import { stopsWithoutQuorum } from './stop-candidates.ts'
 
 /**
  * Throws FAILED_PRECONDITION if the node may still run a VM. `consequence` completes "node NAME",

@@ -1,7 +1,7 @@
 /** Tells whether a node may still have a guest of a libvirt VM. */
-import type { StateView } from '../../../state/index.ts'
-import { assignmentRecordId } from '../../common/assignment.ts'
-import { currentOffConfirmation } from '../../common/lookup.ts'
+import type { StateView } from '../../state/index.ts'
+import { assignmentRecordId } from './assignment.ts'
+import { currentOffConfirmation } from './lookup.ts'
 
 /**
  * Whether a node may still run the VM: it was sent the VM, has not confirmed its removal, and is
