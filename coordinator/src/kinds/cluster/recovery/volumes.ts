@@ -14,6 +14,7 @@ import {
   createDraft,
   type Draft,
   isLimitedToTwoNodes,
+  parkedNode,
   type StateView,
 } from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
@@ -21,13 +22,15 @@ import { withNewEpoch } from '../../storage/replica/epochs.ts'
 import { wasRemovedAfterBackup, withFormerPeer } from '../../storage/replica/former-peers.ts'
 import { dataReplicas } from '../../storage/replica/preconditions.ts'
 import { isDataStateKnown } from '../../storage/replica/report.ts'
-import { withUnknownWriter } from '../../storage/replica/sole-copies.ts'
+import { soleCopyOn, withSoleCopy } from '../../storage/replica/sole-copies.ts'
 import { findReplica, withStatus } from '../../storage/replica/status.ts'
 import {
   hasUnrecordedWriter,
+  isWriting,
   withUnrecordedWriter,
 } from '../../storage/replica/unrecorded-writers.ts'
 import { putVolume, withoutAttachment } from '../../storage/replica/volume-record.ts'
+import { isReplaced, withWriter } from '../../storage/replica/writers.ts'
 
 /**
  * Reconciles a restored volume with a node's report on its replica. Must run before the node gets
@@ -35,17 +38,15 @@ import { putVolume, withoutAttachment } from '../../storage/replica/volume-recor
  */
 export function decideRecoverReplica(
   state: StateView,
-  { node, report, stamp }: CommandOf<'RecoverReplica'>,
+  command: CommandOf<'RecoverReplica'>,
 ): Decision {
+  const { node, report, stamp } = command
   const draft = createDraft(state, stamp)
   const name = state.nodeIndex.volumeByUid(report.volumeUid) ?? ''
   const stored = state.volumes.get(name)
   if (!stored) return draft.decision({ name })
 
-  let volume = withReportedRole(stored, node, report)
-
-  // Since the backup, any node may have been granted the sole copy.
-  if (volume.status.initialized) volume = withAllInDoubt(volume, stamp.now)
+  let volume = withReportedWrites(state, withReportedRole(stored, node, report), command)
 
   // Flag the nodes that may have writes that the restored record does not know of.
   for (const writer of unrecordedWriters(stored, node, report)) {
@@ -61,19 +62,46 @@ export function decideRecoverReplica(
   }
 
   volume = detachObsoleteAttachments(draft, stored, volume, { node, report })
+
+  // The node has had no part in the epochs since the restore, which kept the backup's for the above.
+  if (findReplica(volume, node)?.drbdNodeId !== undefined) {
+    volume = withNewEpoch(state, volume, node)
+  }
+
   if (volume !== stored) putVolume(draft, volume)
   return draft.decision({ name })
 }
 
-/** No replica or writer counts as current until DRBD has compared all replicas. */
-function withAllInDoubt(volume: Volume, now: number): Volume {
-  const writers = volume.status.writers?.map((writer) =>
-    writer.stage === 'Attached' || writer.stage === 'Detaching'
-      ? { ...writer, isUnconfirmed: true }
-      : writer,
-  )
+/** Lists the reporting node as a sole copy if it is writing, or has left a restored parking. */
+function withReportedWrites(
+  state: StateView,
+  volume: Volume,
+  { node, report, stamp }: CommandOf<'RecoverReplica'>,
+): Volume {
+  const replica = findReplica(volume, node)
+  if (!replica || !volume.status.initialized || report.volumeUid !== contentUidOf(volume)) {
+    return volume
+  }
 
-  return withUnknownWriter(withStatus(volume, { writers }), now)
+  // Its deletion is held, so nothing demotes it, and no other node may be attached.
+  const unattached = { node, stage: 'Detaching', isUnconfirmed: true } as const
+  if (replica.phase === 'Deleting') {
+    return isWriting(report.replication) ? withWriter(volume, node, unattached) : volume
+  }
+
+  if (isWriting(report.replication)) {
+    // It keeps the grant that it has. Its peers must not refuse it for a failover before the backup.
+    const copy = soleCopyOn(replica, report.copies ? 'Guarded' : 'Alone', stamp.now)
+    const listed = withSoleCopy(volume, copy)
+    return isReplaced(volume, node) ? withWriter(listed, node, unattached) : listed
+  }
+
+  // A parked replica is compared with no other, so the unknown writer does not account for it.
+  const { knownPeers } = report
+  const hasRejoined = knownPeers?.nodes.length && hasNewerEpoch(volume, node, knownPeers)
+  return hasRejoined && parkedNode(state, volume) === node
+    ? withSoleCopy(volume, soleCopyOn(replica, 'Guarded', stamp.now))
+    : volume
 }
 
 /**
@@ -95,7 +123,7 @@ function detachObsoleteAttachments(
     // if the attached node's replica was removed after the backup.
     const mayBeStale = hasUnrecordedWriter(volume) || wasRemovedAfterBackup(volume, attachedNode)
 
-    // Every detach increments the replica's epoch, so a newer epoch than the backup's may mean one.
+    // Every detach begins an epoch on the replica, so a newer epoch than the backup's may mean one.
     const mayHaveDetached = isReportingNode && hasNewerEpoch(stored, node, report)
     if (!mayBeStale && !mayHaveDetached) continue
 
@@ -136,8 +164,8 @@ function withReportedRole(volume: Volume, node: string, report: ObservedReplica)
   // The peers have dropped a data replica that is being deleted, so it cannot regain
   // quorum. Its DRBD state is discarded, even if it is still Primary. A diskless client differs:
   // its peers keep it while it is Primary.
-  const isRemovedVoter = local?.role !== 'Diskless' && wasAlreadyBeingDeleted(volume, node, report)
-  const replication = isRemovedVoter ? undefined : report.replication
+  const isRemovedData = local?.role !== 'Diskless' && wasAlreadyBeingDeleted(volume, node, report)
+  const replication = isRemovedData ? undefined : report.replication
 
   const isPrimary = replication?.role === 'Primary'
   const wasPrimary = local?.replication?.role === 'Primary'

@@ -9,6 +9,7 @@ import type { CommandOf, Decision } from '../../common/command.ts'
 import { hasCondition, withCondition, withoutConditions } from './conditions.ts'
 import { isFresh } from './epochs.ts'
 import { dataReplicas } from './preconditions.ts'
+import { withWriterFound, withWritesInDoubt } from './unrecorded-writers.ts'
 
 /** Prefix of a condition type, followed by the node that marks the data UpToDate. */
 const ALL_OUTDATED = 'AllOutdated.'
@@ -52,7 +53,9 @@ export function updateRecoveryOrder(draft: Draft, volume: Volume): Volume {
 }
 
 /**
- * After a cluster restore, marks the node's data replica as unconfirmed, and drops any restored
+ * After a cluster restore, puts the volume's writes in doubt, because the backup knows no later grant.
+ *
+ * Also marks the node's data replica as unconfirmed, and drops any restored
  * instruction to mark Outdated data UpToDate. The newest data may be on a replica that was added
  * after the backup, and then the Outdated state of the recorded ones is all that keeps them from
  * use.
@@ -65,7 +68,12 @@ export function decideMarkReplicaUnconfirmed(
   const restored = state.volumes.get(name)
   if (!restored) return draft.decision({ name })
 
-  let volume = withoutConditions(restored, isRecoveryOrder)
+  let volume = withWritesInDoubt(
+    state,
+    withoutConditions(restored, isRecoveryOrder),
+    node,
+    stamp.now,
+  )
 
   const replica = dataReplicas(volume).find((candidate) => candidate.node === node)
 
@@ -82,7 +90,7 @@ export function decideMarkReplicaUnconfirmed(
   return draft.decision({ name })
 }
 
-/** Removes the mark of a replica that has just reported UpToDate data, or is no longer a member. */
+/** Ends the doubts of a restore that a report settles, and those about replicas that have left. */
 export function confirmReportedReplica(volume: Volume, reported: Replica): Volume {
   const isUpToDate = reported.replication?.disk === 'UpToDate'
   const stillUnconfirmed = dataReplicas(volume)
@@ -90,7 +98,7 @@ export function confirmReportedReplica(volume: Volume, reported: Replica): Volum
     .map(({ node }) => UNCONFIRMED_REPLICA + node)
 
   return withoutConditions(
-    volume,
+    withWriterFound(volume, reported),
     (type) => type.startsWith(UNCONFIRMED_REPLICA) && !stillUnconfirmed.includes(type),
   )
 }

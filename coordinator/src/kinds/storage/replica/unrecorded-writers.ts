@@ -2,11 +2,21 @@
  * A restored cluster state does not know who has written since its backup. An attach therefore
  * waits for the nodes that could have, or for an administrator's decision.
  */
-import { contentUidOf, type Replica, type Volume } from '@keelson/shared/model'
+import {
+  contentUidOf,
+  type PossibleWriter,
+  type Replica,
+  type ReplicationState,
+  type Volume,
+} from '@keelson/shared/model'
 import type { StateView } from '../../../state/index.ts'
 import { refuseVolumeInUse } from '../../common/refuse.ts'
 import { hasCondition, withCondition, withoutConditions } from './conditions.ts'
+import { isConnected } from './connections.ts'
+import { findSoleCopy, withoutSoleCopy, withUnknownWriter } from './sole-copies.ts'
+import { withStatus } from './status.ts'
 import { isConfirmedOff } from './unreachable-node.ts'
+import { activeWriters, withWriter } from './writers.ts'
 
 /** Prefix of a condition type, followed by the node's name. */
 const UNRECORDED_WRITER = 'UnrecordedWriter.'
@@ -36,6 +46,63 @@ export function withoutUnrecordedWriter(volume: Volume, node?: string): Volume {
 }
 
 /**
+ * Called for each node at its first report after a restore. Any node may have been granted the sole
+ * copy since the backup, so no replica is current until DRBD has compared all, or a writer is found.
+ */
+export function withWritesInDoubt(
+  state: StateView,
+  volume: Volume,
+  node: string,
+  now: number,
+): Volume {
+  const { initialized, replicas, writers = [] } = volume.status
+  if (!initialized || replicas.every(({ drbdNodeId }) => drbdNodeId === undefined)) return volume
+
+  // The report on record is the backup's. A new epoch would hide whether the node's is a later one.
+  const unreported = replicas.map((replica) =>
+    replica.node === node ? { ...replica, reportedEpoch: -1 } : replica,
+  )
+
+  // A restored grant would let a frozen primary resume, although it may have been replaced since.
+  const ungranted = withoutSoleCopy(withStatus(volume, { replicas: unreported }), node)
+
+  // Its own report made such a writer unconfirmed, so it has been proven current since then.
+  const isProven = (writer: PossibleWriter): boolean =>
+    writer.stage === 'Attached' &&
+    !writer.isUnconfirmed &&
+    !state.table('node').get(writer.node)?.awaitsReport
+  if (writers.some(isProven)) return ungranted
+
+  const doubted = activeWriters(volume)
+    .filter(({ stage }) => stage !== 'Replaced')
+    .reduce((next, one) => withWriter(next, one.node, { ...one, isUnconfirmed: true }), ungranted)
+
+  return withUnknownWriter(doubted, now)
+}
+
+/** Whether DRBD is primary and completes writes. A replaced writer is frozen instead. */
+export function isWriting(replication: ReplicationState | undefined): boolean {
+  if (replication?.role !== 'Primary') return false
+  return replication.quorum !== false && !replication.suspended.includes('fencing')
+}
+
+/**
+ * Ends the doubt about who wrote last, if the reporting node was found writing and still is. Only
+ * its own report lists a node after a restore, so its entry is not the backup's.
+ */
+export function withWriterFound(volume: Volume, reported: Replica): Volume {
+  const isFound = findSoleCopy(volume, reported.node) && isWriting(reported.replication)
+  if (!isFound || !findSoleCopy(volume, '')) return volume
+
+  // The other primary of a live migration keeps its entry.
+  const soleCopies = volume.status.soleCopies?.filter(
+    ({ node }) => node === reported.node || isConnected(reported, node),
+  )
+
+  return withStatus(volume, { soleCopies })
+}
+
+/**
  * Refuses an attach on `node` with FAILED_PRECONDITION if, after a cluster restore, some node may
  * be writing to the volume without the restored state showing it.
  */
@@ -50,7 +117,7 @@ export function requireKnownWriters(state: StateView, volume: Volume, node: stri
   }
 
   // Each node that may have data must have reported since the restore, or be fenced. Quorum is no
-  // substitute, because the volume may have been written with other voters since the backup.
+  // substitute, because any of them may have been granted the sole copy since the backup.
   for (const { node: other } of volume.status.replicas.filter(mayHaveDisk)) {
     if (!state.table('node').get(other)?.awaitsReport || isConfirmedOff(state, volume, other)) {
       continue
