@@ -1,100 +1,97 @@
-/** A replaced primary that returns by way of the tiebreaker leaves both replicas Outdated. */
+/** DRBD outdates a replica that sees a primary only through a third node, even a stale primary. */
 import { expect, it } from 'vitest'
 import { runScenario, type Scenario } from '../scenario.ts'
+import {
+  ATTACH,
+  createRemoteVm,
+  expectNoWrites,
+  expectRepaired,
+  kernelOf,
+  migrateVm,
+  nodesOf,
+  postponeHealing,
+  untilWritten,
+} from './steps.ts'
 
-const ATTACH = { volume: 'v', sharedMs: 0, force: false }
+/** Fails three replicas over. The old primary stays Primary, because its agent is down. */
+async function failOver(scenario: Scenario) {
+  const { createVolume, faults, run, wait, world } = scenario
+  await postponeHealing(scenario)
+  await createVolume('v', { replicas: 3 })
 
-/** Fails the volume over. The old primary stays Primary, because its agent is down. */
-async function failOver({ createVolume, faults, run, state, wait }: Scenario) {
-  await createVolume('v', { replicas: 2 })
-
-  const [old = '', next = '', tiebreaker = ''] = state()
-    .volumes.get('v')!
-    .status.replicas.map(({ node }) => node)
-
+  const [old = '', next = '', third = ''] = nodesOf(scenario)
   await run('AttachVolume', { ...ATTACH, node: old })
   await wait(4_000)
 
-  const startOldAgent = faults.killAgent(old)
-  const reachTiebreaker = faults.cutLink(old, tiebreaker)
-  const reachPeer = faults.cutLink(old, next)
-  await wait(8_000)
-  await run('AttachVolume', { ...ATTACH, node: next })
-  await wait(2_000)
+  const earlierBackup = world.disk.clone()
+  faults.killAgent(old)
 
-  return { old, next, startOldAgent, reachTiebreaker, reachPeer }
+  const reachThird = faults.cutLink(old, third)
+  faults.cutLink(old, next)
+  await wait(10_000)
+  await run('AttachVolume', { ...ATTACH, node: next })
+  await untilWritten(scenario)
+
+  return { earlierBackup, old, next, third, reachThird }
 }
 
-it.each(['detached', 'rebooted'])(
-  'recovers a volume whose replaced primary reaches the tiebreaker first, after the new primary was %s',
+it.each(['detached', 'rebooted', 'detached before a restore', 'detached before a move'])(
+  'a replaced primary that reaches the third replica first outdates none, after the new one was %s',
   (change) =>
-    runScenario({}, async (scenario) => {
-      const { faults, host, run, state, until, wait } = scenario
-      const device = (node: string) => host(node).replicated.list()[0]
-      const status = () => state().volumes.get('v')!.status
-      const { old, next, startOldAgent, reachTiebreaker, reachPeer } = await failOver(scenario)
+    runScenario({ nodes: 4 }, async (scenario) => {
+      const { faults, run, wait, world } = scenario
+      const { next, old, reachThird, third } = await failOver(scenario)
 
-      if (change === 'detached') await run('DetachVolume', { volume: 'v', node: next })
-      else faults.powerOff(next)()
+      if (change === 'rebooted') faults.powerOff(next)()
+      else await run('DetachVolume', { volume: 'v', node: next })
 
-      await until(() => device(next)?.role === 'Secondary' && device(next)?.disk === 'UpToDate')
+      await wait(1_000)
+      if (change.endsWith('restore')) faults.restore(world.disk.clone())
 
-      // Only a replica that is connected to the tiebreaker learns of the old primary through it.
-      await until(() => device(next)?.peers.some(({ connection }) => connection === 'Connected'))
-      reachTiebreaker()
-      await until(() => device(next)?.disk === 'Outdated')
-      reachPeer()
-      await wait(2_000)
-      expect([device(old)?.disk, device(next)?.disk]).toEqual(['Outdated', 'Outdated'])
+      if (change.endsWith('move')) {
+        await run('MoveReplica', { volume: 'v', fromNode: old, toNode: '', toPool: '' })
+      }
 
-      startOldAgent()
-      await until(() => status().phase === 'Ready')
-      expect(status().conditions.filter(({ type }) => type.startsWith('AllOutdated'))).toEqual([])
+      reachThird()
+      await wait(20_000)
+      expect([next, third].map((node) => kernelOf(scenario, node)?.disk)).toEqual([
+        'UpToDate',
+        'UpToDate',
+      ])
 
-      // The scenario fails if this writer continues on data that lacks an acknowledged write.
+      await expectRepaired(scenario)
       await run('AttachVolume', { ...ATTACH, node: next })
-      await until(() => device(next)?.role === 'Primary')
-      await wait(3_000)
+      await untilWritten(scenario)
     }),
 )
 
-it('leaves both replicas Outdated if a cluster restore has come in between', () =>
+it('keeps the newer writes if a restored backup no longer refuses the replaced primary', () =>
   runScenario({}, async (scenario) => {
-    const { faults, host, run, until, wait, world } = scenario
-    const disk = (node: string) => host(node).replicated.list()[0]?.disk
-    const { old, next, startOldAgent, reachTiebreaker, reachPeer } = await failOver(scenario)
+    const { faults, run, wait } = scenario
+    const { earlierBackup, next, old, reachThird } = await failOver(scenario)
     await run('DetachVolume', { volume: 'v', node: next })
     await wait(1_000)
 
-    reachTiebreaker()
-    await until(() => disk(next) === 'Outdated')
-    reachPeer()
-    await wait(2_000)
+    faults.restore(earlierBackup)
+    reachThird()
+    await expectNoWrites(scenario, 60_000)
 
-    faults.restore(world.disk.clone())
-    startOldAgent()
-    await wait(60_000)
-    expect([disk(old), disk(next)]).toEqual(['Outdated', 'Outdated'])
-
-    await run('AttachVolume', { ...ATTACH, node: next, force: true })
-    await until(() => scenario.state().volumes.get('v')!.status.phase === 'Ready')
+    faults.repair()
+    await wait(30_000)
+    await run('DetachVolume', { volume: 'v', node: old })
+    await expectRepaired(scenario)
+    await run('AttachVolume', { ...ATTACH, node: next })
+    await untilWritten(scenario)
   }))
 
 it('restarts a diskless VM whose replicas were outdated by the target of its cancelled migration', () =>
   runScenario({}, async (scenario) => {
-    const { createVm, faults, guestsOf, host, isWriting, run, state, until, wait, world } = scenario
+    const { faults, guestsOf, host, isWriting, run, state, until, wait, world } = scenario
     const device = (node: string) => host(node).replicated.list()[0]
-    const move = { name: 'web', withLocalDisks: false, leaveSnapshots: false, allowRestart: false }
-    await createVm('web', 2)
-
-    const [target = '', other = '', diskless = ''] = state()
-      .volumes.get('web-root')!
-      .status.replicas.map(({ node }) => node)
-
-    await run('MoveVirtualMachine', { ...move, toNode: diskless })
-    await until(() => state().runningOperations().length === 0 && isWriting('web'))
+    const [target = '', other = '', diskless = ''] = await createRemoteVm(scenario)
+    await migrateVm(scenario, diskless)
     await wait(30_000)
-    await run('MoveVirtualMachine', { ...move, toNode: target })
+    await run('MoveVirtualMachine', { name: 'web', toNode: target })
     await until(() => world.history().at(-1)?.includes(`on ${diskless} is paused`), 1)
     await wait(100)
 
@@ -114,30 +111,4 @@ it('restarts a diskless VM whose replicas were outdated by the target of its can
     startAgent()
     await until(() => state().volumes.get('web-root')!.status.phase === 'Ready' && isWriting('web'))
     expect(guestsOf('web')).toHaveLength(1)
-  }))
-
-it('recovers if a move has copied the Outdated replica before the replaced primary returns', () =>
-  runScenario({}, async (scenario) => {
-    const { faults, host, run, state, until, wait } = scenario
-    const disk = (node: string) => host(node).replicated.list()[0]?.disk
-    const status = () => state().volumes.get('v')!.status
-    const { old, next, startOldAgent, reachTiebreaker, reachPeer } = await failOver(scenario)
-    const target = status().replicas.find(({ role }) => role === 'TieBreaker')!.node
-    await run('DetachVolume', { volume: 'v', node: next })
-    await wait(1_000)
-
-    const tellTarget = faults.cutControl(target)
-    await run('MoveReplica', { volume: 'v', fromNode: old, toNode: target, toPool: '' })
-    reachTiebreaker()
-    await until(() => disk(next) === 'Outdated')
-
-    const powerOn = faults.powerOff(old)
-    tellTarget()
-    await until(() => disk(target) === 'Outdated')
-
-    reachPeer()
-    powerOn()
-    startOldAgent()
-    await until(() => status().phase === 'Ready' && !status().move)
-    expect([disk(next), disk(target)]).toEqual(['UpToDate', 'UpToDate'])
   }))

@@ -1,6 +1,14 @@
 /** VM failover with the real drivers and watchdog. Times are simulated, so they are exact. */
 import { expect, it } from 'vitest'
 import { runScenario, type Scenario } from '../scenario.ts'
+import {
+  completeDisks,
+  createRemoteVm,
+  expectRepaired,
+  kernelOf,
+  migrateVm,
+  postponeHealing,
+} from './steps.ts'
 
 function withVm(
   replicas: number,
@@ -23,15 +31,23 @@ it.each([2, 3])('restarts a VM with %d replicas within 40 s of a power cut', (re
   }),
 )
 
-it.each([2, 3])('restarts a VM with %d replicas when only replication fails', (replicas) =>
-  withVm(replicas, async (scenario, home) => {
-    const repair = scenario.faults.cutReplication(home)
+it('restarts a VM with 3 replicas beside the other two when only replication fails', () =>
+  withVm(3, async (scenario, home) => {
+    scenario.faults.cutReplication(home)
     await untilMoved(scenario, home)
+    await expectRepaired(scenario)
+  }))
 
-    repair()
-    await scenario.until(() => scenario.state().volumes.get('web-root')!.status.phase === 'Ready')
-  }),
-)
+it('leaves a VM with 2 replicas running as the sole copy when only replication fails', () =>
+  withVm(2, async (scenario, home) => {
+    const { faults, guestsOf, isWriting, wait } = scenario
+    faults.cutReplication(home)
+    await wait(90_000)
+
+    expect([guestsOf('web'), isWriting('web')]).toEqual([[home], true])
+    expect(completeDisks(scenario, 'web-root')).toEqual([home])
+    await expectRepaired(scenario)
+  }))
 
 it.each([
   ['isolate', 15_000],
@@ -156,20 +172,14 @@ it('starts no second guest when the agent of the old node restarts', () =>
     expect(guestsOf('web')).not.toContain(home)
   }))
 
-it('restarts a VM whose diskless node reaches no replica, although its volume does not use quorum', () =>
-  withVm(2, async (scenario) => {
-    const { faults, guestsOf, run, state, until, wait } = scenario
-    const replicas = () => state().volumes.get('web-root')!.status.replicas
-    const { node } = replicas().find(({ role }) => role === 'TieBreaker')!
-    await run('RemoveReplica', { volume: 'web-root', node })
-    await until(() => replicas().length === 2)
+it('restarts a VM whose diskless node reaches no replica', () =>
+  runScenario({}, async (scenario) => {
+    await postponeHealing(scenario)
+    const [, , node = ''] = await createRemoteVm(scenario)
+    await migrateVm(scenario, node)
+    expect(kernelOf(scenario, node)?.disk).toBe('Diskless')
 
-    await run('MoveVirtualMachine', { name: 'web', toNode: node })
-    await until(() => guestsOf('web').includes(node))
-    await wait(2_000)
-    expect(replicas().find((one) => one.node === node)?.role).toBe('Diskless')
-
-    faults.cutReplication(node)
+    scenario.faults.cutReplication(node)
     expect(await untilMoved(scenario, node)).toBeLessThan(60_000)
   }))
 
@@ -182,12 +192,10 @@ it('does not let a pending live migration delay a failover', () =>
   }))
 
 it('restarts a VM whose diskless node loses access to the replicas before it is promoted to primary', () =>
-  withVm(2, async (scenario, home) => {
+  runScenario({}, async (scenario) => {
     const { faults, run, state, until } = scenario
-    const replicas = () => state().volumes.get('web-root')!.status.replicas
-    const { node } = replicas().find(({ role }) => role === 'TieBreaker')!
-    await run('RemoveReplica', { volume: 'web-root', node })
-    await until(() => replicas().length === 2)
+    await postponeHealing(scenario)
+    const [home = '', , node = ''] = await createRemoteVm(scenario)
 
     // A VM whose source reboots during a live migration starts on the target.
     faults.cutReplication(node)

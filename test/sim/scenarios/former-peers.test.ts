@@ -1,8 +1,7 @@
 /** A restored cluster state must not reconnect a replica that was replaced after the backup. */
 import { expect, it } from 'vitest'
 import { runScenario } from '../scenario.ts'
-
-const ATTACH = { volume: 'v', sharedMs: 0, force: false }
+import { ATTACH, completeDisks, untilWritten } from './steps.ts'
 
 const CASES = [2, 3].flatMap((replicas) =>
   ['attached', 'detached'].flatMap((use) =>
@@ -60,24 +59,19 @@ it.each(CASES)(
         .replicated.list()
         .flatMap(({ peers }) => peers.map(({ connection }) => connection))
 
-      expect(connections.length).toBeGreaterThan(0)
       expect(connections).not.toContain('Connected')
-      expect(status().replicas[0]!.quorumHistory).toBe('Absent')
+      expect(completeDisks(scenario)).toContain(survivor)
+      expect(completeDisks(scenario)).not.toContain(replaced)
 
-      // Without quorum, nothing proves that the survivor has every write.
-      if (replicas === 2 && obstacle === 'a power cut') {
-        const refusal = await scenario.attempt('RemoveReplica', { volume: 'v', node: replaced })
-        expect(refusal?.message).toContain(`keelson volume resolve v --discard ${replaced}`)
-        await run('ResolveSplitBrain', { volume: 'v', discardNode: replaced })
-        await wait(20_000)
+      // The remedy that the volume's condition names. A restored move retires its source itself.
+      if (status().replicas[0]!.phase !== 'Deleting') {
+        await run('RemoveReplica', { volume: 'v', node: replaced })
+        await wait(10_000)
       }
 
-      // The remedy that the volume's condition names.
-      await run('RemoveReplica', { volume: 'v', node: replaced })
-      await wait(10_000)
-
-      // After a power cut, no report rules out newer writes on the replica that the backup lacks.
-      const force = obstacle === 'a power cut'
+      // Without quorum, the survivor cannot rule out newer writes on a replica that the backup lacks.
+      const isAlone = replicas === 2 && use === 'detached' && obstacle === 'an unreachable peer'
+      const force = obstacle === 'a power cut' || isAlone
       if (force) {
         const refusal = await scenario.attempt('AttachVolume', { ...ATTACH, node: survivor })
         expect(refusal?.message).toContain('got a replica after the restored backup')
@@ -85,7 +79,7 @@ it.each(CASES)(
 
       await run('AttachVolume', { ...ATTACH, node: survivor, force })
       await until(() => host(survivor).replicated.list()[0]?.role === 'Primary')
-      await wait(3_000)
+      await untilWritten(scenario)
       expect(status().conditions.filter(({ reason }) => reason === 'Restored')).toEqual([])
     }),
 )

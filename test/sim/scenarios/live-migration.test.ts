@@ -1,6 +1,7 @@
 /** A live migration attaches its target early. That must not let the VM start on stale data. */
 import { describe, expect, it } from 'vitest'
 import { runScenario, type Scenario } from '../scenario.ts'
+import { createRemoteVm, expectNoWrites, expectRepaired, migrateVm } from './steps.ts'
 
 describe.each(['Secondary', 'Primary'])('when a link fails while the target is %s', (role) => {
   it.each(['rebooted', 'reinstalled', 'fenced'])(
@@ -29,8 +30,8 @@ describe.each(['Secondary', 'Primary'])('when a link fails while the target is %
           await run('ConfirmNodeOff', { node: source, why: 'powered off' })
           await wait(60_000)
 
-          // The source has reported its unsent writes, so only --force gives them up.
-          expect(isWriting('web')).toBe(false)
+          // Neither of two primaries gets a grant, so the source has written nothing alone.
+          expect([scenario.guestsOf('web'), isWriting('web')]).toEqual([[target], true])
         }
 
         powerOn()
@@ -67,22 +68,24 @@ it('restarts a VM whose migration target fails after the source has handed the g
     await until(() => isWriting('web'))
   }))
 
-it('a VM stays stopped while its migration source, which has unreplicated writes, has a failing disk after a reboot', () =>
-  runScenario({ drbd: 8 }, async ({ createVm, faults, host, isWriting, run, until, wait }) => {
+it('restarts a VM on the target if its isolated migration source reboots with a failing disk', () =>
+  runScenario({ drbd: 8 }, async (scenario) => {
+    const { createVm, faults, guestsOf, host, isWriting, run, until, wait } = scenario
     const source = await createVm('web', 2)
     const reconnect = faults.isolate(source)
     await run('MoveVirtualMachine', { name: 'web', toNode: '' })
-    await wait(5_000)
+    await expectNoWrites(scenario, 5_000)
 
     const powerOn = faults.powerOff(source)
     host(source).diskFaults = 1
     reconnect()
     powerOn()
-    await wait(8_000)
-    expect(isWriting('web')).toBe(false)
+    await until(() => isWriting('web'))
+    await wait(2_000)
+    expect(guestsOf('web')).not.toContain(source)
 
     host(source).diskFaults = 0
-    await until(() => isWriting('web'))
+    await expectRepaired(scenario)
   }))
 
 it('keeps the guest on the source if DRBD demotes the target during the copy', () =>
@@ -127,49 +130,46 @@ it('does not report a VM as Ready while its migration target fails to take it ov
     await until(() => isWriting('web') && ready()?.status === 'True')
   }))
 
-it("after a cancelled migration whose source lacks a majority, the VM's status says that the dead target may still run it", () =>
-  runScenario({ nodes: 4 }, async (scenario) => {
-    const { createVm, faults, host, isWriting, run, state, until } = scenario
-    const source = await createVm('web', 2)
-    const vm = () => state().virtualMachines.get('web')!.status
-    const { replicas } = state().volumes.get('web-root')!.status
-    const fromNode = replicas.find(({ role }) => role === 'TieBreaker')!.node
+it.each([8, 9] as const)(
+  'restarts a VM whose migration is cancelled as its target dies, after fencing only on DRBD 8.4: %i',
+  (drbd) =>
+    runScenario({ drbd, nodes: 4 }, async (scenario) => {
+      const { createVm, faults, guestsOf, host, isWriting, run, state, until, wait } = scenario
+      const source = await createVm('web', 2)
+      const vm = () => state().virtualMachines.get('web')!.status
+      await run('MoveVirtualMachine', { name: 'web', toNode: '' })
 
-    await run('MoveVirtualMachine', { name: 'web', toNode: '' })
+      const { name } = state().runningOperation('VirtualMachineMove', 'vm/web')!.meta
+      const { targetNode } = vm()
+      await until(() => host(source).vms.guests.size === 0, 1)
 
-    const { name } = state().runningOperation('VirtualMachineMove', 'vm/web')!.meta
-    const { targetNode } = vm()
-    await until(() => host(source).vms.guests.size === 0, 1)
+      faults.powerOff(targetNode)
+      await run('CancelOperation', { name })
 
-    // Until the new tiebreaker connects, the source has only two of four votes.
-    const powerOn = faults.powerOff(targetNode)
-    await run('CancelOperation', { name })
-    await run('MoveReplica', { volume: 'web-root', fromNode, toNode: '', toPool: '' })
+      if (drbd === 8) {
+        await wait(60_000)
+        expect(guestsOf('web')).toEqual([])
+        expect(JSON.stringify(vm().conditions)).toMatch(/may still run the VM.*confirm-off/)
+        await run('ConfirmNodeOff', { node: targetNode, why: '' })
+      }
 
-    const explanation = /may still run the VM: .* may have writes .*confirm-off/
-    await until(() => vm().conditions.some(({ message }) => explanation.test(message)))
-    powerOn()
-    await until(() => isWriting('web'))
-  }))
+      await until(() => isWriting('web'))
+      await expectRepaired(scenario)
+    }),
+)
 
 describe('between two nodes without a replica', () => {
-  /** Runs the VM on its volume's tiebreaker, and returns that node, a replica's and a fourth. */
-  async function startOnTiebreaker({ createVm, guestsOf, run, state, wait, world }: Scenario) {
-    const holder = await createVm('web', 2)
-    const { replicas } = state().volumes.get('web-root')!.status
-    const source = replicas.find(({ role }) => role === 'TieBreaker')!.node
-    const outsider = world.hosts.find(({ name }) => replicas.every(({ node }) => node !== name))!
-
-    await run('MoveVirtualMachine', { name: 'web', toNode: source })
-    await wait(60_000)
-    expect(guestsOf('web')).toEqual([source])
-    return { holder, source, target: outsider.name }
+  /** Runs the VM on a diskless client, and returns that node, a replica's and a fourth. */
+  async function startOnClient(scenario: Scenario) {
+    const [holder = '', , source = '', target = ''] = await createRemoteVm(scenario)
+    await migrateVm(scenario, source)
+    return { holder, source, target }
   }
 
-  it('live-migrates a VM from the tiebreaker to a diskless client, and back', () =>
+  it('live-migrates a VM from one diskless client to another, and back', () =>
     runScenario({ nodes: 4 }, async (scenario) => {
       const { guestsOf, isWriting, run, until, wait } = scenario
-      const { source, target } = await startOnTiebreaker(scenario)
+      const { source, target } = await startOnClient(scenario)
 
       for (const toNode of [target, source]) {
         await run('MoveVirtualMachine', { name: 'web', toNode })
@@ -182,8 +182,9 @@ describe('between two nodes without a replica', () => {
   it('fails the migration if the source loses its connection to a replica', () =>
     runScenario({ nodes: 4 }, async (scenario) => {
       const { faults, guestsOf, host, run, state, until, wait } = scenario
-      const { holder, source, target } = await startOnTiebreaker(scenario)
+      const { holder, source, target } = await startOnClient(scenario)
 
+      for (const guest of host(source).vms.guests.values()) guest.isBusy = true
       await run('MoveVirtualMachine', { name: 'web', toNode: target })
 
       const { name } = state().runningOperation('VirtualMachineMove', 'vm/web')!.meta

@@ -1,8 +1,7 @@
 /** A node loses the disk of its pool, while it runs or when it is reinstalled. */
 import { describe, expect, it } from 'vitest'
 import { runScenario, type Scenario } from '../scenario.ts'
-
-const ATTACH = { volume: 'v', sharedMs: 0, force: false }
+import { ATTACH, untilWritten } from './steps.ts'
 
 /** Returns the function that puts the disk back. */
 async function reinstallWithoutDisk(scenario: Scenario, node: string): Promise<() => void> {
@@ -103,23 +102,30 @@ describe.each([8, 9] as const)('DRBD %i', (drbd) => {
       expect(replicas.find(({ node }) => node === 'n2')?.replication?.role).toBe('Primary')
     }))
 
-  it('refuses the other replica if a primary with a failed pool may have written alone', () =>
-    runScenario({ drbd, nodes: 2 }, async (scenario) => {
-      const { attempt, faults, run, wait } = scenario
-      await attachOnFirstNode(scenario)
-      await losePoolOfFirstNode(scenario)
+  it.each([true, false])(
+    'refuses the other replica only if a primary with a failed pool had a grant: %s',
+    (hasGrant) =>
+      runScenario({ drbd, nodes: 2 }, async (scenario) => {
+        const { attempt, faults, run, wait } = scenario
+        await attachOnFirstNode(scenario)
 
-      // The primary never reports that it lost its peer.
-      faults.isolate('n1')
-      await run('DetachVolume', { volume: 'v', node: 'n1' })
-      await wait(20_000)
-      faults.powerOff('n1')
-      faults.repair()
-      await wait(60_000)
+        if (hasGrant) faults.cutReplication('n1')
 
-      const refusal = await attempt('AttachVolume', { ...ATTACH, node: 'n2' })
-      expect(refusal?.message).toContain('on n2 may be outdated')
-    }))
+        await untilWritten(scenario)
+        await losePoolOfFirstNode(scenario)
+
+        faults.isolate('n1')
+        await run('DetachVolume', { volume: 'v', node: 'n1' })
+        await wait(20_000)
+        faults.powerOff('n1')
+        faults.repair()
+        await wait(60_000)
+
+        const refusal = await attempt('AttachVolume', { ...ATTACH, node: 'n2' })
+        if (hasGrant) expect(refusal?.message).toContain('on n2 may be outdated')
+        else await untilWritten(scenario)
+      }),
+  )
 
   it('waits for a missing pool that has writes which the other replica lacks', () =>
     runScenario({ drbd, nodes: 4 }, async (scenario) => {

@@ -4,6 +4,14 @@ import { KeelsonError } from '@keelson/shared/errors'
 import { expect, it } from 'vitest'
 import { ACTOR } from '../admin.ts'
 import { runScenario, type Scenario } from '../scenario.ts'
+import {
+  ATTACH,
+  completeDisks,
+  createRemoteVolume,
+  expectRepaired,
+  statusOf,
+  untilWritten,
+} from './steps.ts'
 
 const CLONE = { virtualMachine: 'web', snapshot: '', name: 'twin', labels: {} }
 
@@ -40,10 +48,10 @@ it.each([
   ['VolumeMove', 'primary'],
   ['VolumeMove', 'secondary'],
 ] as const)(
-  'refuses to cancel a %s whose new replica is needed for quorum while the %s is partitioned',
+  'keeps the VM writing if a %s is cancelled while the %s is partitioned',
   (kind, failed) =>
     runScenario({ nodes: 4 }, async (scenario) => {
-      const { attempt, createVm, faults, isWriting, run, state, wait, world } = scenario
+      const { createVm, faults, isWriting, run, state, wait, world } = scenario
       const volume = 'web-root'
       const primary = await createVm('web', 2)
       const { replicas } = state().volumes.get(volume)!.status
@@ -64,11 +72,12 @@ it.each([
 
       faults.cutReplication({ primary, secondary }[failed])
       await wait(300)
-      expect((await attempt('CancelOperation', { name }))?.message).toMatch(/needs the vote of/)
-
-      // A failover to the move's source must not undo the move either.
+      await run('CancelOperation', { name })
       await wait(70_000)
       expect(isWriting('web')).toBe(true)
+
+      await expectRepaired(scenario)
+      expect(completeDisks(scenario, volume)).toEqual([primary, secondary].sort())
     }),
 )
 
@@ -167,12 +176,13 @@ it('rolls back to a snapshot that was taken after a cancelled resize', () =>
     })
   }))
 
-it("finishes a replica move to the tiebreaker's node although the peers at first refuse its new disk", () =>
-  runScenario({}, async ({ createVolume, faults, host, run, state, until, wait }) => {
-    const status = () => state().volumes.get('v')!.status
-    await createVolume('v', { replicas: 2 })
-
-    const [fromNode = '', , toNode = ''] = status().replicas.map(({ node }) => node)
+it("finishes a replica move to a diskless client's node although the peers at first refuse its new disk", () =>
+  runScenario({}, async (scenario) => {
+    const { faults, host, run, state, until, wait } = scenario
+    const status = () => statusOf(scenario)
+    const [fromNode = '', , toNode = ''] = await createRemoteVolume(scenario, { replicas: 2 })
+    await run('AttachVolume', { ...ATTACH, node: toNode })
+    await untilWritten(scenario)
 
     let isRefused = false
 

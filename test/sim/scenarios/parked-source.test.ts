@@ -1,18 +1,14 @@
 /** DRBD 8.4 disconnects the source of a move, and cannot compare its data until the move ends. */
 import { expect, it } from 'vitest'
+import { volumesOn } from '../devices.ts'
 import { checkRepaired } from '../overlapping/liveness.ts'
 import { runScenario, type Scenario } from '../scenario.ts'
-
-const ATTACH = { volume: 'v', sharedMs: 0, force: false }
-
-const statusOf = ({ state }: Scenario) => state().volumes.get('v')!.status
+import { ATTACH, completeDisks, expectRepaired, nodesOf, statusOf, untilWritten } from './steps.ts'
 
 /** Creates the volume with two replicas. Returns their nodes, followed by the other nodes. */
 async function createOnTwoNodes(scenario: Scenario): Promise<string[]> {
   await scenario.createVolume('v', { replicas: 2 })
-
-  const holders = statusOf(scenario).replicas.map(({ node }) => node)
-  return [...new Set([...holders, ...scenario.state().nodes.sortedIds()])]
+  return nodesOf(scenario)
 }
 
 /** Fails the writer's pool while its peer moves. Returns the nodes, and the pool's repair. */
@@ -41,33 +37,35 @@ async function failPoolDuringMove(scenario: Scenario) {
   return { repair, source, writer }
 }
 
-it('reconnects the disconnected source replica of a move when no other replica is known to be up to date', () =>
+it("ends a move with every write although the writer's pool fails and it is detached meanwhile", () =>
   runScenario({ drbd: 8 }, async (scenario) => {
-    const { run, until, wait } = scenario
-    const { repair, source, writer } = await failPoolDuringMove(scenario)
+    const { run, wait } = scenario
+    const { repair, writer } = await failPoolDuringMove(scenario)
     await wait(2_000)
     await run('DetachVolume', { volume: 'v', node: writer })
     await wait(2_000)
 
     repair()
-    await until(() => !statusOf(scenario).move && statusOf(scenario).phase === 'Ready')
-    await until(() => statusOf(scenario).replicas.length === 2)
+    await expectRepaired(scenario)
 
-    expect(statusOf(scenario).replicas.map(({ node }) => node)).toEqual([source, writer])
-    await run('AttachVolume', { ...ATTACH, node: source })
-    await wait(3_000)
+    const peer = completeDisks(scenario).find((node) => node !== writer)!
+    await run('AttachVolume', { ...ATTACH, node: peer })
+    await untilWritten(scenario)
   }))
 
 it("does not discard the source replica's data when a move is cancelled after a pool has failed", () =>
   runScenario({ drbd: 8 }, async (scenario) => {
-    const { run, until } = scenario
-    const { repair } = await failPoolDuringMove(scenario)
+    const { attempt, host, wait } = scenario
+    const { repair, source } = await failPoolDuringMove(scenario)
+    const { content } = volumesOn(host(source))[0]!
 
-    await run('CancelOperation', { name: statusOf(scenario).move!.operation })
+    await attempt('CancelOperation', { name: statusOf(scenario).move!.operation })
+    await wait(10_000)
     expect(statusOf(scenario).discardingNode).toBeUndefined()
+    expect([...volumesOn(host(source))[0]!.content]).toEqual(expect.arrayContaining([...content]))
 
     repair()
-    await until(() => statusOf(scenario).phase === 'Ready')
+    await expectRepaired(scenario)
   }))
 
 it('after a cluster restore, does not finish a replica move until the source node has reported', () =>
@@ -121,11 +119,18 @@ it.each([
       const reconnect = reports ? undefined : faults.cutControl(source)
       faults.restore(backup)
       await wait(10_000)
-      await run('CancelOperation', { name: operation })
+
+      // The cancellation waits for the source's first report.
+      const early = await attempt('CancelOperation', { name: operation })
       reconnect?.()
+      await wait(10_000)
+      if (early) await run('CancelOperation', { name: operation })
+
       await wait(10_000)
 
       expect(statusOf(scenario).discardingNode).toBeUndefined()
+
+      expect(completeDisks(scenario)).toEqual([source])
 
       const refusal = await attempt('AttachVolume', { ...ATTACH, node: peer })
       expect(refusal?.message).toMatch('outdated')

@@ -1,14 +1,20 @@
 /** Sequences of faults that the rule in docs/explanation/replica-safety.md has to withstand. */
-import type { VolumeStatus } from '@keelson/shared/model'
 import { describe, expect, it } from 'vitest'
 import { runScenario, type Scenario } from '../scenario.ts'
+import {
+  ATTACH,
+  completeDisks,
+  createRemoteVolume,
+  expectNoWrites,
+  expectRepaired,
+  kernelOf,
+  nodesOf,
+  postponeHealing,
+  statusOf,
+  untilWritten,
+} from './steps.ts'
 
-const ATTACH = { volume: 'v', sharedMs: 0, force: false }
 const MOVE = { volume: 'v', toPool: '' }
-
-function statusOf({ state }: Scenario, volume: string = 'v'): VolumeStatus {
-  return state().volumes.get(volume)!.status
-}
 
 function dataNodes(scenario: Scenario, volume?: string): string[] {
   return statusOf(scenario, volume)
@@ -21,28 +27,23 @@ function isPrimary({ host }: Scenario, node: string): boolean {
   return host(node).replicated.list()[0]?.role === 'Primary'
 }
 
-async function untilWritten({ until, world }: Scenario): Promise<void> {
-  const { count } = world.journal
-  await until(() => world.journal.count > count + 1)
-}
-
-/** The nodes of two data replicas and of their tiebreaker, if there is a third node. */
+/** The nodes of two data replicas and a node without one, if there is a third. */
 type Pair = readonly [a: string, b: string, c: string]
 
-/** Creates a volume that healing leaves alone. */
+/** Creates a volume that healing leaves alone, and that allows diskless writers. */
 async function createPair(scenario: Scenario): Promise<Pair> {
-  await scenario.run('UpdateReplicationSettings', { settings: { healAfterMs: 3_600_000 } })
-  await scenario.createVolume('v', { replicas: 2 })
+  await postponeHealing(scenario)
+  await createRemoteVolume(scenario, { replicas: 2 })
 
   // By then, the agents have acknowledged their desired state.
   await scenario.wait(1_000)
 
-  const [a, b, c] = statusOf(scenario).replicas.map(({ node }) => node)
+  const [a, b, c] = nodesOf(scenario)
   return [a!, b!, c!]
 }
 
-describe.each([8, 9] as const)('DRBD %i without quorum', (drbd) => {
-  it('assumes that a node may still write to a detached volume until the node acknowledges the detach', () =>
+describe.each([8, 9] as const)('two nodes with DRBD %i', (drbd) => {
+  it('assumes that a node may still write to a detached volume until it acknowledges the detach or is outvoted', () =>
     runScenario({ nodes: 2, drbd }, async (scenario) => {
       const { attempt, faults, run, until, wait } = scenario
       const [a, b] = await createPair(scenario)
@@ -58,10 +59,13 @@ describe.each([8, 9] as const)('DRBD %i without quorum', (drbd) => {
       await wait(30_000)
 
       const refusal = await attempt('AttachVolume', { ...ATTACH, node: b })
-      expect(refusal?.message).toContain('may still write')
+
+      // DRBD 8.4 has no quorum that the node could have lost.
+      if (drbd === 8) expect(refusal?.message).toContain('may still write')
+      else await until(() => isPrimary(scenario, b))
 
       faults.repair()
-      await until(() => !statusOf(scenario).writers && statusOf(scenario).phase === 'Ready')
+      await until(() => !isPrimary(scenario, a) && statusOf(scenario).phase === 'Ready')
       await wait(1_000)
       await run('AttachVolume', { ...ATTACH, node: b })
       await untilWritten(scenario)
@@ -82,22 +86,20 @@ describe('a primary that has written alone and is cut off from replication', () 
     return powerOn
   }
 
-  it('cannot have its replica moved, because the new replica would give the stale one quorum', () =>
+  it('keeps its replica during a move whose target can only sync from the stale one', () =>
     runScenario({}, async (scenario) => {
       const [a, b, c] = await createPair(scenario)
       const powerOn = await writeAlone(scenario, [a, b, c])
       powerOn()
       await scenario.wait(10_000)
 
-      const refusal = await scenario.attempt('MoveReplica', {
-        ...MOVE,
-        fromNode: a,
-        toNode: c,
-      })
+      await scenario.run('MoveReplica', { ...MOVE, fromNode: a, toNode: c })
+      await scenario.run('DetachVolume', { volume: 'v', node: a })
+      await scenario.wait(60_000)
+      expect(completeDisks(scenario)).toEqual([a])
 
-      expect(refusal?.message).toContain(
-        `${a} may have writes that ${b} lacks; restore the replication link`,
-      )
+      await expectRepaired(scenario)
+      expect(completeDisks(scenario)).toEqual([b, c].sort())
     }))
 
   it('keeps its replica and blocks attaches elsewhere, even after a new replica gives the stale peer quorum', () =>
@@ -126,18 +128,18 @@ describe('a primary that has written alone and is cut off from replication', () 
     }))
 })
 
-it('refuses to rebuild from a replica that missed writes while it was isolated during and after a cancelled move', () =>
+it('refuses to rebuild from a replica that missed the writes of a diskless client after a cancelled move', () =>
   runScenario({}, async (scenario) => {
     const { attempt, faults, run, until, wait } = scenario
     const [a, b, c] = await createPair(scenario)
-    const reconnect = faults.cutReplication(a)
     await run('MoveReplica', { ...MOVE, fromNode: a, toNode: c })
     await run('CancelOperation', { name: statusOf(scenario).move!.operation })
-    await until(() =>
-      statusOf(scenario).replicas.some((one) => one.role === 'TieBreaker' && one.phase === 'Ready'),
-    )
+    await until(() => statusOf(scenario).replicas.length === 2)
 
     await run('AttachVolume', { ...ATTACH, node: c })
+    await untilWritten(scenario)
+
+    const reconnect = faults.cutReplication(a)
     await untilWritten(scenario)
     faults.powerOff(b)
     await run('DetachVolume', { volume: 'v', node: c })
@@ -191,8 +193,13 @@ it.each(['own', 'other'])("starts a VM after a shutdown without its %s replica's
 
     await run('StartCluster', { connectedNodes, withoutNodes: [missing] })
     await wait(10_000)
-    expect(guestsOf('web')).toEqual([])
-    await run('ConfirmNodeOff', { node: missing, why: '' })
+
+    // The VM is still placed on its own node, which could start it.
+    if (which === 'own') {
+      expect(guestsOf('web')).toEqual([])
+      await run('ConfirmNodeOff', { node: missing, why: '' })
+    }
+
     await until(() => isWriting('web'))
 
     faults.repair()
@@ -200,7 +207,7 @@ it.each(['own', 'other'])("starts a VM after a shutdown without its %s replica's
   }),
 )
 
-it('restarts a VM after a power cut once the node of its other replica is fenced', () =>
+it('restarts a VM as the sole copy if only its own node returns from a power cut', () =>
   runScenario({}, async (scenario) => {
     const { createVm, faults, isWriting, run, until, wait } = scenario
     await run('UpdateReplicationSettings', { settings: { healAfterMs: 3_600_000 } })
@@ -213,14 +220,12 @@ it('restarts a VM after a power cut once the node of its other replica is fenced
     const powerOn = faults.powerOff(own)
     await wait(10_000)
     powerOn()
-    await wait(30_000)
-    expect(isWriting('web')).toBe(false)
-
-    await run('ConfirmNodeOff', { node: missing, why: '' })
     await until(() => isWriting('web'))
+    expect(completeDisks(scenario, 'web-root')).toEqual([own])
+    await expectRepaired(scenario)
   }))
 
-it('needs --force to attach the only survivor of three replicas, because the other two could return and form a quorum', () =>
+it('needs --force to attach the only survivor of three replicas, because the other two may have writes that it lacks', () =>
   runScenario({}, async ({ attempt, createVolume, faults, run, wait }) => {
     await createVolume('v', { replicas: 3 })
     for (const node of ['n2', 'n3']) faults.powerOff(node)
@@ -255,8 +260,7 @@ it('after a cluster restore, attaching a possibly stale replica needs --force ev
 
 describe('a diskless client on the only free node', () => {
   async function attachClient(scenario: Scenario): Promise<string> {
-    await scenario.createVolume('v', { replicas: 3 })
-    const node = ['n1', 'n2', 'n3', 'n4'].find((one) => !dataNodes(scenario).includes(one))!
+    const node = (await createRemoteVolume(scenario, { replicas: 3 })).at(-1)!
     await scenario.run('AttachVolume', { ...ATTACH, node })
     await untilWritten(scenario)
     return node
@@ -282,30 +286,19 @@ describe('a diskless client on the only free node', () => {
     }),
   )
 
-  it('becomes the tiebreaker', () =>
+  it('keeps writing while a replica is removed', () =>
     runScenario({ nodes: 4 }, async (scenario) => {
       const client = await attachClient(scenario)
       await scenario.run('RemoveReplica', { volume: 'v', node: dataNodes(scenario)[0]! })
       await untilWritten(scenario)
 
-      expect(statusOf(scenario).replicas.at(-1)).toMatchObject({ node: client, role: 'TieBreaker' })
+      await expectRepaired(scenario)
+      expect(completeDisks(scenario)).toHaveLength(2)
+      expect(kernelOf(scenario, client)).toMatchObject({ role: 'Primary', disk: 'Diskless' })
     }))
 })
 
-it("refuses to remove a replica if the other replica's node has just died and is not yet marked Offline", () =>
-  runScenario({}, async (scenario) => {
-    const [a, b] = await createPair(scenario)
-    await scenario.run('AttachVolume', { ...ATTACH, node: a })
-    await untilWritten(scenario)
-    scenario.faults.destroy(a)
-    await scenario.wait(1_000)
-
-    const refusal = await scenario.attempt('RemoveReplica', { volume: 'v', node: b })
-
-    expect(refusal?.message).toContain(`${a} may have just failed`)
-  }))
-
-it('refuses to add a replica on a tiebreaker node that still has old replica data from before a cluster restore', () =>
+it('refuses to add a replica on a node that still has old replica data from before a cluster restore', () =>
   runScenario({}, async (scenario) => {
     const { attempt, faults, run, wait, world } = scenario
     const [a, , c] = await createPair(scenario)
@@ -324,13 +317,11 @@ it('refuses to add a replica on a tiebreaker node that still has old replica dat
     )
   }))
 
-it('refuses to attach a diskless client while both replicas are unreachable and one of them is stale', () =>
+it('promotes no diskless client while both replicas are unreachable, nor when the stale one returns', () =>
   runScenario({}, async (scenario) => {
     const { attempt, faults, run, wait } = scenario
     const [a, b, c] = await createPair(scenario)
-    await run('RemoveReplica', { volume: 'v', node: c })
-    await wait(3_000)
-    faults.powerOff(b)
+    const powerOn = faults.powerOff(b)
     await run('AttachVolume', { ...ATTACH, node: a })
     await untilWritten(scenario)
     await run('DetachVolume', { volume: 'v', node: a })
@@ -338,9 +329,13 @@ it('refuses to attach a diskless client while both replicas are unreachable and 
     faults.isolate(a)
     await wait(10_000)
 
-    expect((await attempt('AttachVolume', { ...ATTACH, node: c }))?.reason).toBe(
-      'breaks-redundancy',
-    )
+    await attempt('AttachVolume', { ...ATTACH, node: c })
+    powerOn()
+    await expectNoWrites(scenario, 90_000)
+
+    await expectRepaired(scenario)
+    await run('AttachVolume', { ...ATTACH, node: c })
+    await untilWritten(scenario)
   }))
 
 it("a replica move does not delete the isolated primary's replica if that node reconnected during a coordinator outage", () =>
@@ -379,13 +374,11 @@ it('refuses to migrate a volume to three replicas on DRBD 8.4', () =>
   }))
 
 it.each(['reporting', 'silent'])(
-  'refuses to remove the tiebreaker while a rebooted diskless writer reaches only a %s stale replica',
+  'refuses to remove the current replica while a rebooted diskless writer reaches only a %s stale replica',
   (kind) =>
     runScenario({ nodes: 4 }, async (scenario) => {
       const { attempt, faults, run, wait } = scenario
-      const members = await createPair(scenario)
-      const [a, b, c] = members
-      const client = ['n1', 'n2', 'n3', 'n4'].find((node) => !members.includes(node))!
+      const [a, b, client] = await createPair(scenario)
       await run('AttachVolume', { ...ATTACH, node: client })
       await untilWritten(scenario)
       if (kind === 'silent') faults.cutControl(b)
@@ -398,7 +391,9 @@ it.each(['reporting', 'silent'])(
       powerOn()
       await wait(1_000)
 
-      const refusal = await attempt('RemoveReplica', { volume: 'v', node: c })
-      expect(refusal?.message).toContain(`${a} may have`)
+      const refusal = await attempt('RemoveReplica', { volume: 'v', node: a })
+      expect(refusal?.reason).toBe('breaks-redundancy')
+      await expectNoWrites(scenario, 90_000)
+      await expectRepaired(scenario)
     }),
 )

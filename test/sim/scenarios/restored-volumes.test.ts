@@ -1,8 +1,19 @@
 /** A restored cluster state must not start a second writer beside one that it does not know. */
 import { expect, it } from 'vitest'
 import { runScenario } from '../scenario.ts'
-
-const ATTACH = { volume: 'v', sharedMs: 0, force: false }
+import {
+  ATTACH,
+  completeDisks,
+  createRemoteVm,
+  createRemoteVolume,
+  expectNoWrites,
+  expectRepaired,
+  kernelOf,
+  migrateVm,
+  nodesOf,
+  postponeHealing,
+  untilWritten,
+} from './steps.ts'
 
 it.each([
   { hasMoved: false, problem: 'has not reported since the restore' },
@@ -127,7 +138,9 @@ it('after a cluster restore, refuses an attach beside a primary whose restored r
 
     const [writer = '', other = ''] = replicas().map(({ node }) => node)
     await run('MoveReplica', { volume: 'v', fromNode: writer, toNode: '', toPool: '' })
-    await until(() => replicas()[0]!.phase === 'Deleting')
+    await until(() => replicas()[0]!.phase === 'Deleting', 1)
+    await until(() => !state().volumes.get('v')!.status.retiredNodes, 1)
+    await wait(5)
 
     const backup = world.disk.clone()
 
@@ -227,11 +240,9 @@ it.each(['reports', 'is silent'])(
   'keeps the writes that reach only a rebuilt replica, from a diskless primary that %s',
   (primary) =>
     runScenario({ nodes: 4 }, async (scenario) => {
-      const { createVolume, faults, run, state, until, wait, world } = scenario
+      const { faults, run, state, until, wait, world } = scenario
       const status = () => state().volumes.get('v')!.status
-      await createVolume('v', { replicas: 2 })
-
-      const [earlier = '', peer = '', tiebreaker = ''] = status().replicas.map(({ node }) => node)
+      const [earlier = '', peer = '', ...free] = await createRemoteVolume(scenario, { replicas: 2 })
       await run('AttachVolume', { ...ATTACH, node: earlier })
       await wait(3_000)
 
@@ -242,11 +253,12 @@ it.each(['reports', 'is silent'])(
       await wait(5_000)
 
       const rebuilt = status().replicas.findLast(({ role }) => role === 'Diskful')!.node
-      await run('AttachVolume', { ...ATTACH, node: tiebreaker })
+      const client = free.find((node) => node !== rebuilt)!
+      await run('AttachVolume', { ...ATTACH, node: client })
       await wait(3_000)
 
       // The rebuilt replica is still in sync when it reports to the restored coordinator.
-      const [letPrimaryReport] = [tiebreaker, peer].map(faults.cutControl)
+      const [letPrimaryReport] = [client, peer].map(faults.cutControl)
       faults.restore(backup)
       await until(() => world.state()?.table('node').get(rebuilt)?.awaitsReport === undefined)
       await wait(5_000)
@@ -254,7 +266,7 @@ it.each(['reports', 'is silent'])(
       await wait(5_000)
 
       if (primary === 'reports') letPrimaryReport!()
-      else faults.powerOff(tiebreaker)
+      else faults.powerOff(client)
 
       reconnect()
       await wait(10_000)
@@ -266,24 +278,17 @@ it.each(['reports', 'is silent'])(
     }),
 )
 
-it("after a cluster restore, restarts a VM that had migrated to its tiebreaker's node, which was then long unreachable", () =>
+it('after a cluster restore, restarts a VM that had migrated to a diskless node, which was then long unreachable', () =>
   runScenario({ nodes: 4 }, async (scenario) => {
-    const { createVm, faults, guestsOf, isWriting, run, state, until, wait, world } = scenario
-    await createVm('web', 2)
-
-    const { replicas } = state().volumes.get('web-root')!.status
-    const toNode = replicas.find(({ role }) => role === 'TieBreaker')!.node
+    const { faults, guestsOf, isWriting, until, wait, world } = scenario
+    const [, , toNode = ''] = await createRemoteVm(scenario)
     const backup = world.disk.clone()
-    await run('MoveVirtualMachine', { name: 'web', toNode })
-    await until(() => guestsOf('web')[0] === toNode)
-    await wait(3_000)
+    await migrateVm(scenario, toNode)
 
     const reconnect = faults.isolate(toNode)
     faults.restore(backup)
     await wait(50_000)
-
-    const blocked = state().volumes.get('web-root')!.status.conditions
-    expect(JSON.stringify(blocked)).toContain(`${toNode} has not reported since the restore`)
+    expect(guestsOf('web').filter((node) => node !== toNode)).toEqual([])
 
     reconnect()
     await until(() => isWriting('web'))
@@ -323,43 +328,29 @@ it("refuses to create a new volume's replica on a node that has unrelated data u
     expect(state().volumes.get('v')!.status.replicas[0]!.message).toMatch('v is still the name of')
   }))
 
-it("after a cluster restore, attaches a volume once the deletion of a rebooted diskless writer's replica is confirmed", () =>
-  runScenario(
-    { nodes: 4 },
-    async ({ attempt, createVolume, faults, run, state, until, wait, world }) => {
-      const volume = () => state().volumes.get('v')!
-      await createVolume('v', { replicas: 2 })
+it('after a cluster restore, attaches a volume whose diskless writer rebooted before its detach', () =>
+  runScenario({}, async (scenario) => {
+    const { faults, host, run, wait, world } = scenario
+    const [other = '', , writer = ''] = await createRemoteVolume(scenario, { replicas: 2 })
+    await run('AttachVolume', { ...ATTACH, node: writer })
+    await untilWritten(scenario)
 
-      const members = volume().status.replicas.map(({ node }) => node)
-      const [other = ''] = members
-      const writer = world.hosts.find(({ name }) => !members.includes(name))!.name
-      await run('AttachVolume', { ...ATTACH, node: writer })
-      await until(() => volume().status.replicas.at(-1)?.replication?.role === 'Primary')
+    const powerOn = faults.powerOff(writer)
+    await run('DetachVolume', { volume: 'v', node: writer })
+    faults.restore(world.disk.clone())
+    await wait(5_000)
 
-      // The writer loses power before it learns of its detach.
-      const powerOn = faults.powerOff(writer)
-      await run('DetachVolume', { volume: 'v', node: writer })
-      faults.restore(world.disk.clone())
-      await wait(5_000)
+    // Its first report shows no DRBD disk state, because the device does not come up at once.
+    host(writer).diskFaults = 1
+    powerOn()
+    await wait(5_000)
+    host(writer).diskFaults = 0
+    await wait(20_000)
 
-      // Its first report shows no DRBD disk state, because the device does not come up at once.
-      const host = world.hosts.find(({ name }) => name === writer)!
-      host.diskFaults = 1
-      powerOn()
-      await wait(5_000)
-      host.diskFaults = 0
-      await wait(20_000)
-
-      const refusal = await attempt('AttachVolume', { ...ATTACH, node: other })
-      expect(refusal?.details).toEqual([
-        expect.stringContaining(`keelson cluster deletions confirm volume/v --node ${writer}`),
-      ])
-
-      await run('UnprotectData', { node: writer, ids: [volume().meta.uid] })
-      await wait(5_000)
-      await run('AttachVolume', { ...ATTACH, node: other })
-    },
-  ))
+    await run('AttachVolume', { ...ATTACH, node: other })
+    await untilWritten(scenario)
+    expect(kernelOf(scenario, writer)?.role).not.toBe('Primary')
+  }))
 
 it("after a cluster restore, keeps a volume's only copy on a node that has reported, but not yet listed it as foreign", () =>
   runScenario({}, async ({ attempt, createVolume, faults, run, state, until, wait, world }) => {
@@ -382,23 +373,16 @@ it("after a cluster restore, keeps a volume's only copy on a node that has repor
     expect((await attempt('MoveReplica', move))?.message).toContain(`${toNode} may have a copy`)
   }))
 
-const BOOTS = ['tiebreaker', 'new node'].flatMap((target) =>
-  ['target', 'stale replica', 'both'].map((booting) => ({ booting, target })),
-)
-
-it.each(BOOTS)(
-  'after a cluster restore, does not attach a replica that a move to a $target has overtaken; booting: $booting',
-  ({ booting, target }) =>
+it.each(['target', 'stale replica', 'both'])(
+  'after a cluster restore, does not attach a replica that a move has overtaken; booting: %s',
+  (booting) =>
     runScenario({ nodes: 5 }, async (scenario) => {
       const { attempt, createVolume, faults, host, run, state, until, wait, world } = scenario
       const status = () => state().volumes.get('v')!.status
       await run('UpdateReplicationSettings', { settings: { healAfterMs: 3_600_000 } })
       await createVolume('v', { replicas: 2 })
 
-      const members = status().replicas.map(({ node }) => node)
-      const [fromNode = '', stale = '', tiebreaker = ''] = members
-      const newNode = world.hosts.find(({ name }) => !members.includes(name))!.name
-      const toNode = target === 'tiebreaker' ? tiebreaker : newNode
+      const [fromNode = '', stale = '', toNode = ''] = nodesOf(scenario)
       const backup = world.disk.clone()
 
       await run('MoveReplica', { volume: 'v', fromNode, toNode, toPool: '' })
@@ -465,4 +449,60 @@ it('attaches a volume after its fenced and replaced primary has rebooted while d
     expect(replicas()[0]!.phase).toBe('Deleting')
     await run('AttachVolume', { ...ATTACH, node: other })
     await until(() => host(other).replicated.list()[0]?.role === 'Primary')
+  }))
+
+it.each([2, 3])(
+  'after a cluster restore, trusts a writer that it finds running, although one of %d replicas is lost',
+  (replicas) =>
+    runScenario({ nodes: 4 }, async (scenario) => {
+      const { createVolume, faults, run, wait, world } = scenario
+      await postponeHealing(scenario)
+      await createVolume('v', { replicas })
+
+      const [lost = '', writer = ''] = nodesOf(scenario)
+      await run('AttachVolume', { ...ATTACH, node: writer })
+      await untilWritten(scenario)
+
+      const backup = world.disk.clone()
+      faults.destroy(lost)
+      await untilWritten(scenario)
+      faults.restore(backup)
+      await wait(40_000)
+      expect(await untilWritten(scenario)).toBeLessThan(5_000)
+
+      await run('ConfirmNodeOff', { node: lost, why: '' })
+      await run('DetachVolume', { volume: 'v', node: writer })
+      await wait(3_000)
+      await run('AttachVolume', { ...ATTACH, node: writer })
+      await untilWritten(scenario)
+      await run('LoseNode', { node: lost, acceptDataLoss: false })
+    }),
+)
+
+it('does not give a restored grant to a frozen primary that has been replaced since', () =>
+  runScenario({ nodes: 2 }, async (scenario) => {
+    const { createVolume, faults, run, until, wait, world } = scenario
+    await createVolume('v', { replicas: 2 })
+    await run('AttachVolume', { ...ATTACH, node: 'n1' })
+    await untilWritten(scenario)
+    faults.cutReplication('n1')
+    await untilWritten(scenario)
+
+    const backup = world.disk.clone()
+    await expectRepaired(scenario)
+
+    const reconnect = faults.cutControl('n1')
+    faults.cutReplication('n1')
+    await wait(15_000)
+    await run('AttachVolume', { ...ATTACH, node: 'n2' })
+    await untilWritten(scenario)
+
+    faults.powerOff('n2')
+    faults.restore(backup)
+    reconnect()
+    await expectNoWrites(scenario, 120_000)
+
+    faults.repair()
+    await until(() => completeDisks(scenario).includes('n2'))
+    await expectRepaired(scenario)
   }))

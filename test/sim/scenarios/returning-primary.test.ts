@@ -1,6 +1,7 @@
 /** A primary returns after it was fenced, outvoted or replaced. */
 import { expect, it } from 'vitest'
 import { runScenario } from '../scenario.ts'
+import { completeDisks, expectRepaired, kernelOf, postponeHealing } from './steps.ts'
 
 it('does not promote a fenced node that boots without its peer or a coordinator', () =>
   runScenario({ drbd: 8 }, async ({ createVolume, faults, host, run, wait }) => {
@@ -34,8 +35,11 @@ it.each([1, 2, 3])('restarts a VM whose node returns after its replica was rebui
   }),
 )
 
-it('demotes the old primary when it reconnects after a failover, even if the only up-to-date replica has no quorum', () =>
-  runScenario({}, async ({ createVolume, faults, host, run, state, until, wait }) => {
+it('refuses the old primary after a failover until its agent demotes it, even if the new one has rebooted', () =>
+  runScenario({}, async (scenario) => {
+    const { createVolume, faults, run, state, wait } = scenario
+    await postponeHealing(scenario)
+
     const attach = { volume: 'data', sharedMs: 0, force: false }
     await createVolume('data', { replicas: 2 })
 
@@ -57,7 +61,12 @@ it('demotes the old primary when it reconnects after a failover, even if the onl
     powerOn()
     await wait(2_000)
     reconnect()
-    await until(() => host(old).replicated.list()[0]?.role === 'Secondary')
+    await wait(30_000)
+    expect(kernelOf(scenario, old)).toMatchObject({ role: 'Primary', quorum: false })
+    expect(completeDisks(scenario, 'data')).toEqual([next])
+
+    await expectRepaired(scenario)
+    expect(kernelOf(scenario, old)?.role).toBe('Secondary')
   }))
 
 it.each([2, 3])(

@@ -1,13 +1,15 @@
 /** A node gets a desired state only after it has acknowledged the last, so it can skip some. */
 import { expect, it } from 'vitest'
 import { runScenario } from '../scenario.ts'
+import { createRemoteVolume } from './steps.ts'
 
 it('removes a diskless client that was added and removed again without its node knowing', () =>
-  runScenario({ nodes: 4 }, async ({ createVolume, faults, run, state, until, wait }) => {
+  runScenario({ nodes: 4 }, async (scenario) => {
+    const { faults, run, state, until, wait } = scenario
     const client = { volume: 'v', node: 'n4' }
     const attach = () => run('AttachVolume', { ...client, sharedMs: 0, force: false })
     const hasClient = () => state().volumes.get('v')!.status.replicas.length === 4
-    await createVolume('v', { replicas: 3, nodes: ['n1', 'n2', 'n3'] })
+    await createRemoteVolume(scenario, { replicas: 3, nodes: ['n1', 'n2', 'n3'] })
     await attach()
     await wait(2_000)
 

@@ -4,14 +4,19 @@
  */
 import { describe, expect, it } from 'vitest'
 import { GIB } from '../admin.ts'
-import { nodesWithAllWrites } from '../copies.ts'
 import { findDevice } from '../devices.ts'
 import { all } from '../injector.ts'
-import { checkRepaired } from '../overlapping/liveness.ts'
 import { runScenario, type Scenario, type ScenarioOptions } from '../scenario.ts'
+import {
+  ATTACH,
+  completeDisks,
+  expectNoWrites,
+  expectRepaired,
+  kernelOf,
+  soleCopiesOf,
+} from './steps.ts'
 
 const NODES = ['n1', 'n2', 'n3']
-const ATTACH = { volume: 'v', sharedMs: 0, force: false }
 /** Longer than it takes to mark a node Offline. */
 const OFFLINE_MS = 15_000
 const LAYOUTS = [
@@ -42,34 +47,10 @@ function withWriter(
 }
 
 const volumeOf = ({ state }: Scenario) => state().volumes.get('v')!
-const kernelOf = ({ host }: Scenario, node: string) => host(node).replicated.list()[0]
-const soleCopiesOf = (scenario: Scenario): string[] =>
-  (volumeOf(scenario).status.soleCopies ?? []).map(({ node }) => node)
 
 async function expectWrites({ until, world }: Scenario): Promise<void> {
   const { count } = world.journal
   expect(await until(() => world.journal.count > count + 1)).toBeLessThan(OFFLINE_MS)
-}
-
-async function expectNoWrites({ wait, world }: Scenario, durationMs: number): Promise<void> {
-  // A write that all disks have stored may still be acknowledged.
-  await wait(100)
-
-  const { count } = world.journal
-  await wait(durationMs)
-  expect(world.journal.count).toBe(count)
-}
-
-/** Ends all faults. The replicas must become equal, and the record must name no sole copy. */
-async function expectRepaired(scenario: Scenario): Promise<void> {
-  scenario.faults.repair()
-  await scenario.wait(5_000)
-
-  for (let seconds = 0; seconds < 120 && checkRepaired(scenario).length > 0; seconds++) {
-    await scenario.wait(1_000)
-  }
-
-  expect(checkRepaired(scenario).join('\n')).toBe('')
 }
 
 /** Asks for the volume on `node` as an operator would, without consent to any loss. */
@@ -123,7 +104,7 @@ describe('a change of replicas', () => {
         scenario.faults.destroy('n1')
         await scenario.attempt('RemoveReplica', { volume: 'v', node: 'n2' })
         await scenario.wait(120_000)
-        expect(nodesWithAllWrites(scenario.world, volumeOf(scenario))).toEqual(['n2'])
+        expect(completeDisks(scenario)).toEqual(['n2'])
       }),
   )
 
@@ -217,8 +198,8 @@ describe.each([8, 9] as const)('a pair on DRBD %i', (drbd) => {
 
   it('keeps writing while its other replica moves, and while that is removed', () =>
     withWriter(pair, async (scenario) => {
-      const { run, until, world } = scenario
-      const holders = () => nodesWithAllWrites(world, volumeOf(scenario))
+      const { run, until } = scenario
+      const holders = () => completeDisks(scenario)
 
       await run('MoveReplica', { volume: 'v', fromNode: 'n2', toNode: 'n3', toPool: '' })
       await expectWrites(scenario)

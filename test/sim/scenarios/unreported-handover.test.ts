@@ -1,9 +1,10 @@
 /**
- * The guest of a live migration can resume on the target, write alone and end there, all without a
- * report. The VM must not restart on the source, which lacks those writes.
+ * The guest of a live migration can resume on the target, lose its peers and end there, all without
+ * a report. The VM must run again, and only on data that has the target's writes.
  */
 import { describe, it } from 'vitest'
 import { runScenario, type Scenario } from '../scenario.ts'
+import { createRemoteVm } from './steps.ts'
 
 const SOURCE_FAULTS = ['stays online', 'goes silent', 'reports late', 'loses power'] as const
 const TARGET_FAULTS = ['reboots', 'loses power', 'loses the guest'] as const
@@ -24,7 +25,7 @@ const CASES = FAULTS.map((faults, index) => [...faults, index + 1] as const)
 /** Long enough for a silent node to be marked Offline. */
 const OFFLINE_MS = 20_000
 
-/** Starts the VM on a volume without quorum, and returns the migration's source and target. */
+/** Starts the VM on a volume with two replicas, and returns the migration's source and target. */
 type Layout = (scenario: Scenario) => Promise<readonly [source: string, target: string]>
 
 const betweenReplicas: Layout = async ({ createVm }) => {
@@ -32,13 +33,14 @@ const betweenReplicas: Layout = async ({ createVm }) => {
   return [source, source === 'n1' ? 'n2' : 'n1']
 }
 
-const fromDisklessNode: Layout = async ({ createVm, guestsOf, run, wait }) => {
-  await createVm('web', 2, ['n1', 'n2'])
+const fromDisklessNode: Layout = async (scenario) => {
+  await createRemoteVm(scenario, ['n1', 'n2'])
 
-  // The simulated DRBD can promote a new client before it reaches the source, which fails the move.
-  while (!guestsOf('web').includes('n3')) {
-    await run('MoveVirtualMachine', { name: 'web', toNode: 'n3' })
-    await wait(60_000)
+  // DRBD can promote a new client before it reaches the source, which fails the move.
+  for (let tries = 0; tries < 3 && !scenario.guestsOf('web').includes('n3'); tries++) {
+    await scenario.run('MoveVirtualMachine', { name: 'web', toNode: 'n3' })
+    await scenario.until(() => scenario.state().runningOperations().length === 0)
+    await scenario.wait(5_000)
   }
 
   return ['n3', 'n1']
@@ -65,7 +67,7 @@ describe.each([
         // With late reports, the last one to arrive shows the guest as Running, not as Migrating.
         if (sourceFault === 'reports late') faults.delayReports(source, 7_000)
 
-        // Neither node reports the handover, and the guest then writes on the target alone.
+        // Neither node reports the handover, and the target then loses its peers.
         await until(() => host(source).vms.guests.size === 0, 1)
         faults.cutControl(source)
         faults.cutControl(target)

@@ -1,9 +1,11 @@
 /** The source of a live migration can stay primary long after its guest has left. */
 import { expect, it } from 'vitest'
 import { runScenario } from '../scenario.ts'
+import { expectRepaired, kernelOf } from './steps.ts'
 
-it("attaches a VM's disk again after the migration source has returned while the target was unavailable", () =>
-  runScenario({ drbd: 8 }, async ({ createVm, faults, guestsOf, run, state, until, wait }) => {
+it("keeps a VM's disk attached if the migration source returns while the target is unavailable", () =>
+  runScenario({ drbd: 8 }, async (scenario) => {
+    const { createVm, faults, guestsOf, run, state, until, wait } = scenario
     const status = () => state().volumes.get('web-root')!.status
     const source = await createVm('web', 2)
     await run('MoveVirtualMachine', { name: 'web', toNode: '' })
@@ -23,10 +25,10 @@ it("attaches a VM's disk again after the migration source has returned while the
     await wait(2_000)
 
     reconnectSource()
-    await until(() => status().attachments === undefined)
+    await until(() => kernelOf(scenario, source)?.role === 'Secondary')
     reconnectTarget()
 
-    await until(() => status().phase === 'Ready' && status().attachments)
+    await expectRepaired(scenario)
     expect(status().attachments).toMatchObject([{ node: target }])
     expect(guestsOf('web')).toEqual([target])
   }))

@@ -1,0 +1,97 @@
+/** A replica that leaves keeps its data, and rejoins if no other can be proven current without it. */
+import { describe, expect, it } from 'vitest'
+import { volumesOn } from '../devices.ts'
+import { runScenario, type Scenario } from '../scenario.ts'
+import {
+  ATTACH,
+  completeDisks,
+  expectRepaired,
+  kernelOf,
+  nodesOf,
+  postponeHealing,
+  statusOf,
+  untilWritten,
+} from './steps.ts'
+
+/** Starts a writer on the first replica, and returns the nodes as `nodesOf` does. */
+async function startWriter(scenario: Scenario, replicas: number): Promise<string[]> {
+  await postponeHealing(scenario)
+  await scenario.createVolume('v', { replicas })
+
+  const nodes = nodesOf(scenario)
+  await scenario.run('AttachVolume', { ...ATTACH, node: nodes[0]! })
+  await untilWritten(scenario)
+  return nodes
+}
+
+describe.each([8, 9] as const)('DRBD %i', (drbd) => {
+  it('takes back a replica that was removed just after its only peer was destroyed', () =>
+    runScenario({ drbd }, async (scenario) => {
+      const { faults, run, until, wait } = scenario
+      const [dead = '', leaving = ''] = await startWriter(scenario, 2)
+      await run('DetachVolume', { volume: 'v', node: dead })
+      await wait(3_000)
+
+      faults.destroy(dead)
+      await run('RemoveReplica', { volume: 'v', node: leaving })
+      await until(() => kernelOf(scenario, leaving)?.disk === 'Unconfigured')
+      await wait(20_000)
+
+      await run('AttachVolume', { ...ATTACH, node: leaving })
+      await untilWritten(scenario)
+      expect(completeDisks(scenario)).toEqual([leaving])
+    }))
+
+  it('keeps a retired replica while the writer that remains is dead, and deletes it on its return', () =>
+    runScenario({ drbd }, async (scenario) => {
+      const { faults, host, run, wait } = scenario
+      const [writer = '', leaving = ''] = await startWriter(scenario, 2)
+
+      faults.powerOff(writer)
+      await run('RemoveReplica', { volume: 'v', node: leaving })
+      await wait(60_000)
+      expect(completeDisks(scenario)).toContain(leaving)
+
+      await expectRepaired(scenario)
+      expect(volumesOn(host(leaving))).toEqual([])
+    }))
+})
+
+it('resyncs the writes that a retired replica has missed when it rejoins', () =>
+  runScenario({}, async (scenario) => {
+    const { faults, run, until, wait } = scenario
+    const [writer = '', peer = '', leaving = ''] = await startWriter(scenario, 3)
+
+    // Without a report from its peer, the writer cannot prove that two disks remain.
+    faults.delayReports(peer, 5_000)
+    await run('RemoveReplica', { volume: 'v', node: leaving })
+    await until(() => !completeDisks(scenario).includes(leaving), 10)
+    await run('DetachVolume', { volume: 'v', node: writer })
+    faults.powerOff(writer)
+
+    faults.repair((nodes) => nodes.includes(peer))
+    await until(() => completeDisks(scenario).includes(leaving))
+    await wait(10_000)
+    await run('AttachVolume', { ...ATTACH, node: leaving })
+    await untilWritten(scenario)
+    await expectRepaired(scenario)
+  }))
+
+it("takes back a move's retired source if the target is destroyed and its peer is off", () =>
+  runScenario({ nodes: 4 }, async (scenario) => {
+    const { faults, run, until, wait } = scenario
+    const [fromNode = '', peer = '', toNode = ''] = await startWriter(scenario, 2)
+    await run('DetachVolume', { volume: 'v', node: fromNode })
+    await wait(3_000)
+
+    await run('MoveReplica', { volume: 'v', fromNode, toNode, toPool: '' })
+    await until(() => statusOf(scenario).retiredNodes, 1)
+    faults.destroy(toNode)
+    faults.powerOff(peer)
+    await wait(30_000)
+    expect(kernelOf(scenario, fromNode)?.disk).toBe('UpToDate')
+
+    await run('LoseNode', { node: toNode, acceptDataLoss: false })
+    await expectRepaired(scenario)
+    expect(completeDisks(scenario)).toEqual([fromNode, peer].sort())
+  }))

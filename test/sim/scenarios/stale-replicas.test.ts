@@ -1,0 +1,237 @@
+/** Two stale replicas can have quorum, and a diskless writer can leave its writes on any one disk. */
+import { expect, it } from 'vitest'
+import { runScenario, type Scenario } from '../scenario.ts'
+import {
+  ATTACH,
+  completeDisks,
+  createRemoteVm,
+  createRemoteVolume,
+  expectNoWrites,
+  expectRepaired,
+  kernelOf,
+  migrateVm,
+  nodesOf,
+  postponeHealing,
+  statusOf,
+  untilWritten,
+} from './steps.ts'
+
+const ON_CLIENT = { ...ATTACH, node: 'n4' }
+
+async function startDisklessWriter(scenario: Scenario): Promise<void> {
+  await createRemoteVolume(scenario, { replicas: 3, nodes: ['n1', 'n2', 'n3'] })
+  await scenario.run('AttachVolume', ON_CLIENT)
+  await untilWritten(scenario)
+}
+
+/** Only n3 gets the last writes, under a grant. Then n1 and n2 meet alone. */
+async function formStaleQuorum(scenario: Scenario): Promise<void> {
+  const { faults, host, until } = scenario
+  const rejoin = faults.isolate('n2')
+  faults.cutLink('n1', 'n4')
+  await untilWritten(scenario)
+
+  faults.isolate('n3')
+  faults.cutReplication('n4')
+  rejoin()
+  await until(() => host('n2').replicated.list()[0]?.quorum)
+  expect(host('n2').replicated.list()[0]?.disk).toBe('UpToDate')
+}
+
+it('keeps the only up-to-date replica when stale replicas form a quorum', () =>
+  runScenario({ nodes: 5 }, async (scenario) => {
+    const { attempt, faults, run, wait } = scenario
+    await startDisklessWriter(scenario)
+    await formStaleQuorum(scenario)
+    await wait(5_000)
+    await run('DetachVolume', { volume: 'v', node: 'n4' })
+    await wait(60_000)
+
+    const refusal = await attempt('AttachVolume', { ...ATTACH, node: 'n2' })
+    expect(refusal?.details.join()).toContain('n3 may have writes that n2 lacks')
+    expect(completeDisks(scenario)).toEqual(['n3'])
+
+    faults.repair()
+    await wait(20_000)
+    await run('AttachVolume', { ...ATTACH, node: 'n2' })
+    await untilWritten(scenario)
+  }))
+
+it('freezes a diskless writer that reaches one of three replicas until a coordinator returns', () =>
+  runScenario({ nodes: 5 }, async (scenario) => {
+    const { faults } = scenario
+    await startDisklessWriter(scenario)
+
+    const startCoordinator = faults.stopCoordinator()
+    faults.isolate('n2')
+    faults.cutLink('n1', 'n4')
+    await expectNoWrites(scenario, 30_000)
+
+    startCoordinator()
+    await untilWritten(scenario)
+    await expectRepaired(scenario)
+  }))
+
+it.each(['with', 'without'])(
+  'keeps a diskless writer from using a quorum of stale replicas after it reboots %s a coordinator',
+  (kind) =>
+    runScenario({ nodes: 4 }, async (scenario) => {
+      const { attempt, faults, wait } = scenario
+      await startDisklessWriter(scenario)
+      await formStaleQuorum(scenario)
+
+      const restart = kind === 'without' ? faults.stopCoordinator() : undefined
+      faults.powerOff('n4')
+      faults.repair((nodes) => nodes.includes('n4') && !nodes.includes('n3'))
+      await wait(20_000)
+      restart?.()
+      await wait(30_000)
+      expect((await attempt('AttachVolume', ON_CLIENT))?.message).toContain('n3 may have writes')
+      await expectNoWrites(scenario, 10_000)
+
+      faults.repair()
+      await untilWritten(scenario)
+    }),
+)
+
+it('promotes a rebooted diskless writer again although the coordinator is down', () =>
+  runScenario({ nodes: 4 }, async (scenario) => {
+    await startDisklessWriter(scenario)
+    scenario.faults.stopCoordinator()
+    await untilWritten(scenario)
+
+    scenario.faults.powerOff('n4')()
+    await scenario.wait(10_000)
+    expect(kernelOf(scenario, 'n4')?.role).toBe('Primary')
+  }))
+
+it('has a rebooted diskless writer wait for a replica that is down, which could have its writes', () =>
+  runScenario({ nodes: 4 }, async (scenario) => {
+    const { faults } = scenario
+    await postponeHealing(scenario)
+    await startDisklessWriter(scenario)
+    const powerOn = faults.powerOff('n1')
+    await untilWritten(scenario)
+
+    faults.powerOff('n4')()
+    await expectNoWrites(scenario, 30_000)
+    expect(JSON.stringify(statusOf(scenario).conditions)).toContain('bring n1 back')
+
+    powerOn()
+    await untilWritten(scenario)
+  }))
+
+it.each(['reports once', 'is silent'])(
+  'after a cluster restore, distrusts a stale replica if its peer has moved to a writer that %s',
+  (kind) =>
+    runScenario({}, async (scenario) => {
+      const { attempt, createVolume, faults, run, until, wait, world } = scenario
+      await createVolume('v', { replicas: 2 })
+
+      const [stale = '', fromNode = '', toNode = ''] = nodesOf(scenario)
+      const backup = world.disk.clone()
+
+      await run('MoveReplica', { volume: 'v', fromNode, toNode, toPool: '' })
+      await until(() => !statusOf(scenario).move)
+      await run('AttachVolume', { ...ATTACH, node: toNode })
+      await untilWritten(scenario)
+
+      faults.cutReplication(stale)
+      await untilWritten(scenario)
+      if (kind === 'is silent') faults.cutControl(toNode)
+
+      faults.cutControl(stale)
+      faults.restore(backup)
+      await wait(3_000)
+      faults.powerOff(toNode)
+      faults.repair((nodes) => nodes.includes(stale))
+      await wait(30_000)
+
+      expect(completeDisks(scenario)).toEqual([toNode])
+      expect((await attempt('AttachVolume', { ...ATTACH, node: stale }))?.reason).toBe('in-use')
+    }),
+)
+
+it('resends a suspended write of a diskless writer to the replica that missed it', () =>
+  runScenario({}, async (scenario) => {
+    const { faults, run, wait, world } = scenario
+    const [a = '', b = '', writer = ''] = await createRemoteVolume(scenario, { replicas: 2 })
+    await run('AttachVolume', { ...ATTACH, node: writer })
+    await untilWritten(scenario)
+
+    world.replication.dropPackets(writer, a)
+    await wait(3_000)
+
+    const repairs = [faults.cutLink(writer, b), faults.cutLink(writer, a)]
+    await wait(1_000)
+    faults.cutLink(a, b)
+
+    for (const repair of repairs) {
+      repair()
+      await wait(1_000)
+    }
+
+    faults.repair()
+    await wait(1_000)
+    faults.cutLink(writer, b)
+    await untilWritten(scenario)
+  }))
+
+it('resyncs a write that a migration target missed when its link to the diskless source node failed', () =>
+  runScenario({}, async (scenario) => {
+    const { faults, host, run, until, wait, world } = scenario
+    const [target = '', other = '', source = ''] = await createRemoteVm(scenario)
+    await migrateVm(scenario, source)
+
+    for (const guest of host(source).vms.guests.values()) guest.isBusy = true
+    await run('MoveVirtualMachine', { name: 'web', toNode: target })
+    await until(() => host(target).vms.guests.size > 0)
+    world.replication.dropPackets(source, target)
+    await wait(2_000)
+
+    const reconnect = faults.cutLink(source, target)
+    await wait(3_000)
+    reconnect()
+    await wait(10_000)
+
+    faults.isolate(other)
+    await untilWritten(scenario)
+  }))
+
+it.each(['still writes', 'has detached', 'is off'])(
+  'after a cluster restore, does not count on a third replica that was removed, if a node that wrote alone %s',
+  (kind) =>
+    runScenario({}, async (scenario) => {
+      const { attempt, createVolume, faults, host, run, until, wait, world } = scenario
+      await createVolume('v', { replicas: 3 })
+
+      const [stale = '', writer = '', third = ''] = nodesOf(scenario)
+      const backup = world.disk.clone()
+
+      await run('RemoveReplica', { volume: 'v', node: third })
+      await until(() => host(third).replicated.list().length === 0)
+      await run('AttachVolume', { ...ATTACH, node: writer })
+      await untilWritten(scenario)
+
+      faults.cutLink(stale, writer)
+      await untilWritten(scenario)
+      if (kind === 'has detached') await run('DetachVolume', { volume: 'v', node: writer })
+      if (kind === 'is off') faults.powerOff(writer)
+
+      await wait(5_000)
+      faults.cutLink(writer, third)
+      faults.restore(backup)
+      await wait(60_000)
+
+      expect(completeDisks(scenario)).toEqual([writer])
+
+      const refusal = await attempt('AttachVolume', { ...ATTACH, node: stale })
+      const reason = kind === 'is off' ? 'has not reported since the restore' : 'may be outdated'
+      expect(refusal?.message).toContain(reason)
+
+      faults.repair()
+      await wait(30_000)
+      await run('AttachVolume', { ...ATTACH, node: stale })
+      await untilWritten(scenario)
+    }),
+)
