@@ -79,12 +79,15 @@ function vmsOnOrMigratingTo(state: StateView, node: string): string[] {
 
 /** The volumes with any replica on the node or, if a pool is given, with data in that pool. */
 function volumesWithReplicaOn(state: StateView, node: string, pool?: string): string[] {
-  return [...state.nodeIndex.volumesOn(node)].filter((name) =>
-    state.volumes.get(name)?.status.replicas.some((replica) => {
-      if (replica.node !== node || replica.phase === 'Deleting') return false
-      return pool === undefined || (isDiskful(replica) && replica.pool === pool)
-    }),
-  )
+  return [...state.nodeIndex.volumesOn(node)].filter((name) => {
+    const { attachments = [], replicas = [] } = state.volumes.get(name)?.status ?? {}
+    const replica = replicas.find((one) => one.node === node)
+    if (!replica || replica.phase === 'Deleting') return false
+    if (isDiskful(replica)) return pool === undefined || replica.pool === pool
+
+    // A detached client is deleted as soon as its node has stepped down.
+    return pool === undefined && attachments.some((attachment) => attachment.node === node)
+  })
 }
 
 /** The volumes with a snapshot that must be moved off the node or, if given, out of the pool. */
