@@ -160,7 +160,7 @@ describe('on an online node', () => {
     ])
   })
 
-  it('a VM is not Ready while no node has quorum, and then continues without a restart', async () => {
+  it('a VM is not Ready while it waits for its peers, and continues alone once they are offline', async () => {
     const { cluster, cutReplication, heal, home, peers, ready, status } = await startScene()
     for (const peer of peers) peer.disconnect()
     cutReplication()
@@ -168,7 +168,10 @@ describe('on an online node', () => {
     expect(ready()).toMatchObject({ status: 'False', reason: 'NoQuorum' })
 
     await cluster.wait(60)
-    expect(ready().message).toContain('no other node has quorum')
+    expect([ready().status, status().node, home.guests.size]).toEqual(['True', home.node, 1])
+    expect(cluster.state.volumes.get('web-root')!.status.soleCopies).toMatchObject([
+      { node: home.node, stage: 'Alone' },
+    ])
 
     heal()
     await cluster.connect(peers)
@@ -189,10 +192,11 @@ describe('on an online node', () => {
   it('a VM with asynchronous replication does not fail over, because other replicas may lack its last writes', async () => {
     const scene = await startScene({ replication: { protocol: 'REPLICATION_PROTOCOL_A' } })
     scene.cutReplication()
-    await scene.cluster.wait(60)
+    await scene.cluster.wait(45)
+    expect(scene.ready().message).toContain('restore its replication link')
 
-    expect(scene.ready().message).toContain('may lack its last writes')
-    expect(scene.status().node).toBe(scene.home.node)
+    await scene.cluster.wait(30)
+    expect([scene.ready().status, scene.status().node]).toEqual(['True', scene.home.node])
   })
 
   it('a VM without quorum moves only with --allow-restart, and starts on the target only after the old guest is gone', async () => {

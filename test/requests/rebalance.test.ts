@@ -1,7 +1,6 @@
 /** Planned rebalances, carried out while VMs run and other controllers act on the same volumes. */
 import type { MoveStatus, RebalancePlan } from '@keelson/shared/model'
 import { expect, it } from 'vitest'
-import { convergedReport } from '../../coordinator/src/testing/index.ts'
 import { startCluster, type TestCluster } from './cluster.ts'
 import { vm } from './examples.ts'
 
@@ -47,19 +46,4 @@ it("a rebalance skips a later move of its plan if the volume has been attached o
   expect(await apply(cluster, plan)).toMatchObject([
     { number, phase: 'Skipped', message: expect.stringContaining(`is attached on ${fromNode}`) },
   ])
-})
-
-it("moves a replica to the node of the volume's tiebreaker while that node's last report is still in flight", async () => {
-  await using cluster = await startCluster({ nodeCount: 3 })
-  const { admission, pipeline } = cluster.term()
-  await cluster.call('CreateVolume', { name: 'data', ...VOLUME })
-
-  const { replicas } = cluster.state.volumes.get('data')!.status
-  const { node } = replicas.find(({ role }) => role === 'TieBreaker')!
-  const observed = convergedReport(cluster.state, node)
-  const move = { volume: 'data', fromNode: replicas[0]!.node, toNode: node, toPool: '' }
-  const { outcome } = await pipeline.submit(admission.plain('MoveReplica', 'test', move))
-  await pipeline.submit(admission.plain('RecordObserved', 'test', { node, observed }))
-  await cluster.wait(5)
-  expect(cluster.state.operations.get(outcome.operation!)).toMatchObject({ phase: 'Succeeded' })
 })

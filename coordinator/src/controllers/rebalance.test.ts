@@ -62,12 +62,18 @@ async function start() {
     )
 
   for (const node of state.nodes.sortedIds()) await report(node)
+
+  /** The replicas that stay prove that they are in sync, and then the source deletes its data. */
+  async function dropSource(): Promise<void> {
+    for (const node of ['n1', 'n2', 'n0']) await report(node)
+  }
+
   const advance = () => advanceRebalances({ admission, pipeline }, new AbortController().signal)
   const apply = admission.plain('ApplyRebalance', 'user/ada', { limits: NO_LIMITS, plan: PLAN })
   const { outcome } = await pipeline.submit(apply)
   const record = () => state.rebalances.get(outcome.operation!)!
   const phases = () => record().moves.map(({ phase }) => phase)
-  return { admission, advance, apply, phases, pipeline, record, report, state }
+  return { admission, advance, apply, dropSource, phases, pipeline, record, report, state }
 }
 
 const moves = ['a', 'b'].map(
@@ -99,7 +105,7 @@ const PLAN: CommandOf<'ApplyRebalance'>['plan'] = {
 
 describe('the rebalance controller', () => {
   it('starts moves within the limits, records each finished move, and reports totals when the rebalance ends', async () => {
-    const { advance, phases, record, report, state } = await start()
+    const { advance, dropSource, phases, record, report, state } = await start()
     await advance()
     expect(phases()).toEqual(['Running', 'Waiting'])
 
@@ -108,7 +114,7 @@ describe('the rebalance controller', () => {
     await report('n2')
     await advance()
     expect(phases()).toEqual(['Running', 'Waiting'])
-    await report('n0')
+    await dropSource()
     await advance()
     expect(phases()).toEqual(['Done', 'Running'])
     expect(state.operations.get(record().operation)).toMatchObject({
@@ -117,7 +123,7 @@ describe('the rebalance controller', () => {
       message: 'Running: 1 of 2 moves done (1 GiB copied), 1 in progress',
     })
     await report('n2')
-    await report('n0')
+    await dropSource()
     await advance()
     expect(record().phase).toBe('Done')
     expect(state.operations.get(record().operation)).toMatchObject({
@@ -136,12 +142,12 @@ describe('the rebalance controller', () => {
   })
 
   it('finishes the running move when paused, and starts no other until resumed', async () => {
-    const { admission, advance, phases, pipeline, record, report } = await start()
+    const { admission, advance, dropSource, phases, pipeline, record, report } = await start()
     await advance()
     await pipeline.submit(admission.plain('PauseRebalance', 'user/ada', { operation: '' }))
     expect(record().phase).toBe('Pausing')
     await report('n2')
-    await report('n0')
+    await dropSource()
     await advance()
     expect([record().phase, ...phases()]).toEqual(['Paused', 'Done', 'Waiting'])
     await pipeline.submit(admission.plain('ResumeRebalance', 'user/ada', { operation: '' }))
@@ -150,7 +156,9 @@ describe('the rebalance controller', () => {
   })
 
   it('starts no more moves after a cancellation, and allows a new rebalance', async () => {
-    const { admission, advance, apply, phases, pipeline, record, report } = await start()
+    const { admission, advance, dropSource, apply, phases, pipeline, record, report } =
+      await start()
+
     await advance()
     await expect(pipeline.submit(apply)).rejects.toThrow('is in progress')
 
@@ -158,7 +166,7 @@ describe('the rebalance controller', () => {
     await pipeline.submit(admission.plain('CancelOperation', 'user/ada', { name }))
     expect([record().phase, ...phases()]).toEqual(['Done', 'Running', 'Skipped'])
     await report('n2')
-    await report('n0')
+    await dropSource()
     await advance()
     expect(phases()).toEqual(['Done', 'Skipped'])
     await pipeline.submit(admission.plain('ApplyRebalance', 'user/ada', apply))

@@ -37,7 +37,7 @@ async function start() {
 
   const spec = { sizeBytes: 1024 * MIB, storageClass: '', pool: '', replicas: 2 }
   for (const name of ['a', 'b', 'c']) {
-    const rest = { nodes: ['n0', 'n1'], sourceSnapshot: '', tieBreakerMode: 'Never' as const }
+    const rest = { nodes: ['n0', 'n1'], sourceSnapshot: '' }
     const fields = { name, labels: {}, spec: { ...spec, ...rest } }
     await pipeline.submit(admission.plain('CreateVolume', 'user/ada', fields))
   }

@@ -35,6 +35,7 @@ export interface ReplicationFaults {
   /** The peer for which blocks are marked out of sync without a resync, with their bytes. */
   readonly marked?: readonly [node: string, bytes: number] | undefined
   readonly connection?: string
+  /** Reported only while the node is told to use quorum. */
   readonly quorum?: boolean
   /** Why I/O is suspended. */
   readonly suspended?: readonly string[]
@@ -63,15 +64,12 @@ export function replicationState(
   const disk = faults.disk ?? (faults.syncing ? 'Inconsistent' : ownDisk)
   const peers = replication.peers.map((peer) => peerState(replication, peer, faults))
 
-  const usesQuorum = replication.quorum && !parked
-  const quorum =
-    faults.quorum ?? (usesQuorum ? countUpToDate({ disk, peers }) >= (copies ?? 0) : undefined)
-
+  const quorum = faults.quorum ?? countUpToDate({ disk, peers }) >= (copies ?? 0)
   return {
     role: faults.role ?? (primary ? 'Primary' : 'Secondary'),
     disk,
     suspended: faults.suspended ?? [],
-    ...(quorum !== undefined && { quorum }),
+    ...(replication.quorum && !parked && { quorum }),
     peers,
   }
 }

@@ -7,10 +7,12 @@
  *     observed n1 volume/data=Ready,syncing=n2:1MiB  resyncing from n2
  *     observed n2 volume/data=Ready,filling=n1:1MiB  the resync source of n1
  *     observed n1 volume/data=Ready,marked=n2:1MiB   out of sync with n2, but no resync runs
+ *     reports                                        online nodes report until nothing changes
  *     peers n1                                       replication in its desired state
  *     disks n1 sda=OS sdb=FREE sdc=FOREIGN:ext4      whole disks, with their contents
  *     reboot n1                                      what blocks a reboot of the node
  */
+import { assert } from '@keelson/shared/errors'
 import type {
   DiskUsage,
   Filesystem,
@@ -20,13 +22,15 @@ import type {
   StoragePoolSpec,
 } from '@keelson/shared/model'
 import type { ScriptCommand } from '@keelson/shared/testing'
-import { whyNotReboot } from '../kinds/index.ts'
+import { isOnline, whyNotReboot } from '../kinds/index.ts'
 import { deriveDesiredState } from '../nodes/dispatch/index.ts'
 import { replicationPeerNodes } from '../state/index.ts'
+import { convergedReport } from './agent-model.ts'
 import { drbdOf } from './replicated.ts'
 import { helloOf } from './report.ts'
-import { list, submit, type Verb } from './script-tools.ts'
+import { list, recordReport, submit, type Verb } from './script-tools.ts'
 import { showPeers } from './show-replication.ts'
+import type { World } from './world.ts'
 
 /** What `class create` says: `--replicate always,quorum=Majority --filesystem xfs`. */
 export function classReplication(
@@ -58,6 +62,29 @@ function diskOf(text: string): PhysicalDisk {
     holders: usage === 'LVM_PV' ? [{ kind: 'LVM', name: signature }] : [],
     usage: usage as DiskUsage,
   }
+}
+
+const MAX_ROUNDS = 10
+
+/** Shows only what the reports cause. An offline node is powered off, so nobody reaches it. */
+function reportUntilSettled(world: World): string {
+  const { state } = world
+  const nodes = state.nodes.sortedIds()
+  const apart = new Map(nodes.filter((node) => !isOnline(state, node)).map((node) => [node, 0]))
+  const behavior = { replication: () => ({ apart }) }
+  const lines: string[] = []
+
+  for (let round = 0, start = 0; start < state.revision; round++) {
+    assert(round < MAX_ROUNDS, 'the reports settle')
+    start = state.revision
+
+    for (const node of nodes.filter((one) => !apart.has(one))) {
+      const observed = convergedReport(state, node, deriveDesiredState(state, node), behavior)
+      lines.push(...recordReport(world, node, observed).split('\n'))
+    }
+  }
+
+  return ['settled', ...lines.filter((line) => /^ {2}[A-Z]/.test(line))].join('\n')
 }
 
 /** By their first words. */
@@ -141,6 +168,7 @@ export const REPLICATION_VERBS: Readonly<Record<string, Verb>> = {
     submit(world, 'DetachVolume', volume, { volume, node: flag('node') ?? '' }),
   'volume expire': (world, _command, volumes) =>
     submit(world, 'ExpireAttachments', volumes.join(' '), { volumes }),
+  reports: reportUntilSettled,
   reboot: ({ state }, _command, [node = '']) => whyNotReboot(state, node).join('\n') || 'safe',
   peers: ({ state }, _command, [node = '']) => showPeers(deriveDesiredState(state, node)),
 }

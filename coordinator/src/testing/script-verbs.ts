@@ -22,6 +22,7 @@ import { NO_RULES, parseSize, parseTaint } from '@keelson/shared/model'
 import type { ScriptCommand, ScriptHandler } from '@keelson/shared/testing'
 import { runningOperationNames } from '../kinds/index.ts'
 import { convergedReport } from './agent-model.ts'
+import { drbdOf } from './replicated.ts'
 import { helloOf, observedPool, reportOf } from './report.ts'
 import { parseItems } from './report-items.ts'
 import { BRIDGE_VERBS } from './script-bridges.ts'
@@ -81,7 +82,8 @@ const VERBS: Readonly<Record<string, Verb>> = {
     enroll(world, name, { labels: pairs(labels) })
 
     const transfers = has('transfers') && { transferAddress: '198.18.0.1' }
-    const hello = helloOf(name, { capabilities, ...transfers })
+    const drbd = capabilities.includes('drbd') && { replication: drbdOf(name, 9) }
+    const hello = helloOf(name, { capabilities, ...transfers, ...drbd })
     world.run('RecordHello', name, { hello, address: '' })
     return ''
   },
@@ -119,8 +121,13 @@ const VERBS: Readonly<Record<string, Verb>> = {
       bootId: flag('boot') ?? 'boot-1',
     }
 
-    const { transferAddress } = world.state.nodes.get(node)?.status ?? {}
-    const hello = helloOf(node, { ...changes, ...(transferAddress && { transferAddress }) })
+    const { replication, transferAddress } = world.state.nodes.get(node)?.status ?? {}
+    const hello = helloOf(node, {
+      ...changes,
+      ...(replication && { replication }),
+      ...(transferAddress && { transferAddress }),
+    })
+
     return submit(world, 'RecordHello', node, { hello, address: '' })
   },
   inventory(world, _command, [node = '', ...sections]) {

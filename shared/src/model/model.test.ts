@@ -42,23 +42,13 @@ describe('the phase of a volume', () => {
     expect(volumePhase(true, copies(phases))).toBe('Deleting')
   })
 
-  const votes: [replicas: ReplicaPhase[], tieBreaker: ReplicaPhase, phase: string][] = [
-    [['Ready', 'Ready'], 'Ready', 'Ready'],
-    [['Ready', 'Ready'], 'Pending', 'Degraded'],
-    [['Ready', 'Ready'], 'Unknown', 'Degraded'],
-    [['Ready', 'Ready'], 'Failed', 'Degraded'],
-    [['Ready', 'Ready'], 'Deleting', 'Ready'],
-    [['Ready', 'Failed'], 'Ready', 'Degraded'],
-    [['Pending', 'Pending'], 'Ready', 'Pending'],
-    [['Failed', 'Unknown'], 'Ready', 'Failed'],
-    [['Failed', 'Failed'], 'Pending', 'Failed'],
-  ]
-
-  it.each(votes)(
-    'with replicas in the phases %s and a tiebreaker in the phase %s is %s',
-    (phases, tiebreaker, phase) => {
-      const witness = { role: 'TieBreaker', phase: tiebreaker } as Replica
-      expect(volumePhase(false, [...copies(phases), witness])).toBe(phase)
+  it.each(cases.filter(([phases]) => phases.length > 0))(
+    'with replicas in the phases %s is %s despite a diskless client',
+    (phases, phase) => {
+      for (const clientPhase of ['Ready', 'Failed'] as const) {
+        const client = { role: 'Diskless', phase: clientPhase } as Replica
+        expect(volumePhase(false, [...copies(phases), client])).toBe(phase)
+      }
     },
   )
 

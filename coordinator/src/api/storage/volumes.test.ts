@@ -97,8 +97,8 @@ describe('MoveReplica', () => {
     expect(state.operations.get(operation)).toMatchObject({ kind: 'VolumeMove', phase: 'Running' })
     expect(volume?.status?.move).toMatchObject({ fromNode: request.fromNode, operation })
 
-    // Two copies, their tie-breaker, and the copy that joins.
-    expect(volume?.status?.replicas).toHaveLength(4)
+    // Two replicas, and the one that joins.
+    expect(volume?.status?.replicas).toHaveLength(3)
   })
 
   const refused: [name: string, change: Partial<MoveReplicaRequest>, code: string][] = [

@@ -147,12 +147,9 @@ function carryOut({ state, write }: RandomCluster, move: Move): void {
   }
 
   const volume = state.volumes.get(name)!
-  const replicas = volume.status.replicas
-    // A tie-breaker that is in the way goes elsewhere with the move.
-    .filter(({ node, role }) => role === 'Diskful' || node !== move.toNode)
-    .map((one) =>
-      one.node === move.fromNode ? { ...one, node: move.toNode, pool: move.toPool } : one,
-    )
+  const replicas = volume.status.replicas.map((one) =>
+    one.node === move.fromNode ? { ...one, node: move.toNode, pool: move.toPool } : one,
+  )
 
   write({ kind: 'volume', id: name, value: { ...volume, status: { ...volume.status, replicas } } })
 }

@@ -91,11 +91,13 @@ function places(state: StateView): Map<string, string> {
   return found
 }
 
-/** Whether the host has a copy of the volume, not only a vote or an unverified transfer. */
+/** Whether the host keeps a copy of the volume, not only a client or an unverified transfer. */
 function holdsData(state: StateView, uid: string, node: string): boolean {
   const volume = state.volumes.get(state.nodeIndex.volumeByUid(uid) ?? '')
   if (volume?.status.move?.offline && volume.status.move.toNode === node) return false
-  return volume?.status.replicas.some((one) => one.node === node && isDiskful(one)) ?? true
+
+  const replica = volume?.status.replicas.find((one) => one.node === node)
+  return !volume || (!!replica && isDiskful(replica) && replica.phase !== 'Deleting')
 }
 
 /** A document without its number. */
@@ -279,13 +281,10 @@ const PROPERTIES: Readonly<Record<string, Property>> = {
         const kept = all.filter(isDiskful)
         expect(kept.length, meta.name).toBeGreaterThanOrEqual(spec.replicas)
 
-        const votes = all.filter(({ role }) => role === 'TieBreaker').length
-        expect(votes, meta.name).toBeLessThanOrEqual(status.move ? 2 : 1)
-
-        // A vote stays until the replica that makes it superfluous is there.
-        const changes =
-          status.move ?? world.state.runningOperation('ReplicaAdd', `volume/${meta.name}`)
-        if (kept.length % 2 === 1 && !changes) expect(votes, meta.name).toBe(0)
+        expect(
+          all.map(({ role }) => role),
+          meta.name,
+        ).not.toContain('TieBreaker')
 
         const place = `${contentUidOf(volume)} ${status.move?.fromNode}`
         if (before.get(place) === 'Deleting' || kept.length > spec.replicas) continue

@@ -68,7 +68,7 @@ describe('a replica move for a VM that requires a local replica', () => {
     const world = createWorld('n0')
     expect(() => move(world, 'n0')).toThrow('is used by VM "web" on n0')
     move(world, 'n1')
-    report(world, 'n2', 'n1')
+    report(world, 'n2', 'n0', 'n2', 'n1')
     expect(places(world)).toEqual(['n0 Ready', 'n2 Ready'])
   })
 
@@ -82,7 +82,7 @@ describe('a replica move for a VM that requires a local replica', () => {
       phase: 'Failed',
       message: 'VM "web" now runs on n1 and requires the local replica',
     })
-    report(world, 'n2')
+    report(world, 'n0', 'n1', 'n2')
     expect(places(world)).toEqual(['n0 Ready', 'n1 Ready'])
   })
 
@@ -124,6 +124,7 @@ describe('a move whose target replica cannot be created', () => {
     failing(world, [{ node: 'n2', attachedAt: 1 }])
     expect(places(world)).toEqual(['n0 Ready', 'n1 Ready', 'n2 Failed'])
     expect(world.state.operations.get(operation)?.phase).toBe('Running')
+    failing(world, [])
     failing(world, [])
     expect(places(world)).toEqual(['n0 Ready', 'n1 Ready', 'n2 Deleting'])
     expect(world.state.operations.get(operation)?.phase).toBe('Failed')

@@ -7,6 +7,7 @@ import {
   type ModelCluster,
   prepareCluster,
 } from '../../../testing/operations/index.ts'
+import { report } from '../../../testing/operations/replica-reports.ts'
 import { dataReplicas } from './preconditions.ts'
 
 /** The target d is complete, and the move waits for a detach from a. */
@@ -24,7 +25,7 @@ it('refuses to cancel a move whose target is the last reachable replica', async 
   })
 
   await expect(script('operation cancel volume/v')).rejects.toThrow(
-    'needs its replica on d: a may have writes that d lacks',
+    'needs its replica on d: no other is healthy',
   )
 })
 
@@ -44,7 +45,9 @@ it("refuses to remove a healthy replica until the volume's offline replica has b
   await expect(cluster.script('replica remove v --node a')).rejects.toThrow(
     'the replica on b is offline',
   )
-  await cluster.script('replica remove v --node b', 'replica remove v --node a')
+  await cluster.script('replica remove v --node b')
+  cluster.settle()
+  await cluster.script('replica remove v --node a')
   expect(dataNodes(cluster)).toEqual(['c'])
 })
 
@@ -54,7 +57,7 @@ it('rebuilds a volume to three replicas after two of its three nodes are deleted
     prepare: ['node offline b', 'node offline c'],
   })
 
-  await cluster.script('node lose b', 'node lose c')
+  await cluster.script('node lose b', 'node lose c --accept-data-loss')
   cluster.settle()
   expect(dataNodes(cluster)).toHaveLength(3)
 })
@@ -97,24 +100,13 @@ it.each([
   'a volume that lost a node still returns to two replicas after a replica add started by %s is cancelled',
   async (_, lines) => {
     const cluster = await prepareCluster({})
-    await cluster.script(...lines, 'operation cancel volume/v')
+    await cluster.script(...lines)
+    report(cluster, 'aa', { without: 'cdef' })
+    await cluster.script('operation cancel volume/v')
     cluster.settle()
     expect(dataNodes(cluster)).toHaveLength(2)
   },
 )
-
-it("finishes moving a tiebreaker off an offline node although a data replica's node is offline too", async () => {
-  const { script, settle, state } = await prepareCluster({
-    prepare: ['node offline b', 'node offline c'],
-  })
-
-  await script('clock 61', 'volume move v --from c', 'advance')
-  settle()
-  expect([...state.operations.values()].map(({ phase }) => phase)).toEqual([
-    'Succeeded',
-    'Succeeded',
-  ])
-})
 
 it('if the primary goes offline during a replica move, the volume can be attached on a node that has no replica', async () => {
   const cluster = await prepareCluster({ prepare: [...COPIED, 'node offline a'] })
@@ -189,10 +181,10 @@ it('refuses to attach a volume on the source node of a move until the move has d
   await cluster.script('volume move v --from a --to d')
 
   const status = () => cluster.state.volumes.get('v')!.status
-  for (const _ of cluster.steps()) {
-    if (status().replicas.every(({ node }) => node !== 'a')) break
-  }
+  report(cluster, 'dbdbd')
+  await cluster.script('observed a volume/v=Absent')
 
+  expect(status().replicas.map(({ node }) => node)).not.toContain('a')
   expect(status().move).toBeDefined()
   await expect(cluster.script('volume attach v --node a')).rejects.toThrow('still being removed')
   cluster.settle()

@@ -306,6 +306,22 @@ describe('a replica is current', () => {
     expect(told(cluster, 'a')).toMatchObject({ primary: true, quorum: false })
   })
 
+  it('still after its peer and the target of its rebuild are lost, if nothing has written', async () => {
+    const cluster = await withReplicas(2)
+    powerOff(cluster, 'b', 'a')
+    await cluster.script('volume move v --from b --to c')
+    takeOffline(cluster, 'c')
+    report(cluster, 'a', { without: 'bc' })
+    expect(attach(cluster, 'a')).toBeUndefined()
+  })
+
+  it('not while DRBD 8.4 has marked writes for it on a connected peer', async () => {
+    const cluster = await prepareCluster({ layout: 'DRBD 8.4' })
+    report(cluster, 'a', { marked: ['b', 4096] })
+    expect(attach(cluster, 'b')?.reason).toBe('breaks-redundancy')
+    await expect(cluster.script('replica remove v --node a')).rejects.toThrow('needs its replica')
+  })
+
   it('only by a fresh report, even if the attach was accepted on an older one', async () => {
     const cluster = await withReplicas(3, ATTACH)
     await cluster.script('volume detach v')

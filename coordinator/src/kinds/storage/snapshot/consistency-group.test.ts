@@ -138,7 +138,11 @@ describe('a snapshot of an attached, replicated volume', () => {
       const volume = world.state.volumes.get('data')!
       const replication = { role: 'Secondary', disk: 'UpToDate', suspended: [], peers: [] }
       const replicas = volume.status.replicas.map((one) => ({ ...one, replication }))
-      const value = { ...volume, status: { ...volume.status, replicas } }
+      const value = {
+        ...volume,
+        status: { ...volume.status, replicas, phase: 'Degraded' as const },
+      }
+
       world.state.apply([{ kind: 'volume', id: 'data', value }], world.state.revision + 1)
       advance()
 
