@@ -2,7 +2,7 @@
 
 import { KeelsonError } from '@keelson/shared/errors'
 import type { Replica, Volume } from '@keelson/shared/model'
-import { type StateView, stayingReplicas } from '../../../state/index.ts'
+import { isLimitedToTwoNodes, type StateView, stayingReplicas } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
 import { isConnected } from './connections.ts'
 import { hasUsableData, nodesNewerThan, replicasWithAllWrites } from './current-replicas.ts'
@@ -10,6 +10,7 @@ import { wasRemovedAfterBackup } from './former-peers.ts'
 import { findSoleCopy } from './sole-copies.ts'
 import { findReplica } from './status.ts'
 import { whyUnreported } from './unrecorded-writers.ts'
+import { activeWriters } from './writers.ts'
 
 /** Why a volume has to wait, and what an administrator can do about it. */
 export interface Obstacle {
@@ -68,7 +69,7 @@ export function whyNotCurrent(
 
 /** Raises FAILED_PRECONDITION, reason `breaks-redundancy`, if a new replica has no source. */
 export function requireCurrentReplica(state: StateView, volume: Volume): void {
-  const obstacle = whyNoneCurrent(state, volume)
+  const obstacle = whyNoneCurrent(state, volume) ?? whyPeerMustStay(state, volume)
   if (!obstacle) return
 
   throw new KeelsonError(
@@ -76,4 +77,13 @@ export function requireCurrentReplica(state: StateView, volume: Volume): void {
     `volume "${volume.meta.name}" cannot get a new replica: ${obstacle.problem}; ${obstacle.remedy}`,
     { reason: 'breaks-redundancy' },
   )
+}
+
+/** A new peer lifts the freeze of DRBD 8.4, so its writer must be able to get a grant first. */
+function whyPeerMustStay(state: StateView, volume: Volume): Obstacle | undefined {
+  const unconfirmed = activeWriters(volume).find(({ isUnconfirmed }) => isUnconfirmed)
+  const isDualPrimary = (volume.status.attachments?.length ?? 0) > 1
+  if (!isLimitedToTwoNodes(state, volume) || (!unconfirmed && !isDualPrimary)) return undefined
+
+  return { problem: 'it is not known yet which node writes to it', remedy: 'try again shortly' }
 }

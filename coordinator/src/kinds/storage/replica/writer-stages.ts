@@ -8,7 +8,11 @@
 
 import { isDiskful, type PossibleWriter, type Replica, type Volume } from '@keelson/shared/model'
 import type { StateView } from '../../../state/index.ts'
-import { dualPrimaryCopies, writesAloneByDesign } from '../../../state/index.ts'
+import {
+  dualPrimaryCopies,
+  isLimitedToTwoNodes,
+  writesAloneByDesign,
+} from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
 import { inSyncWith, isCurrent } from './current-replicas.ts'
 import { hasApplied, isFresh, withNewEpoch } from './epochs.ts'
@@ -148,11 +152,16 @@ export function separateFrozenPrimaries(state: StateView, volume: Volume): Volum
 export function confirmWriters(state: StateView, original: Volume, now: number): Volume {
   let volume = original
   for (const { isUnconfirmed, node, stage } of original.status.writers ?? []) {
-    const awaitsProof = stage === 'Waiting' || (stage === 'Attached' && isUnconfirmed)
+    const awaitsProof = stage === 'Waiting' || isUnconfirmed
     const replica = findReplica(volume, node)
-    if (!awaitsProof || !replica || !mayWrite(state, volume, replica)) continue
+    if (!awaitsProof || !replica) continue
 
-    volume = withWriter(volume, node, { node, stage: 'Attached' })
+    // A detached node needs the proof only for a grant, without which DRBD 8.4 cannot step down.
+    const isAlone = activeWriters(volume).length === 1
+    if (stage === 'Detaching' && !(isAlone && isLimitedToTwoNodes(state, volume))) continue
+    if (!mayWrite(state, volume, replica)) continue
+
+    volume = withWriter(volume, node, { node, stage: stage === 'Waiting' ? 'Attached' : stage })
     volume = withNewEpoch(state, afterConfirmation(state, volume, replica, now), node)
   }
 
