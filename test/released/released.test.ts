@@ -40,6 +40,23 @@ const versions = (await readdir(import.meta.dirname, { withFileTypes: true }))
 /** Times that are left out when they are less than a millisecond. */
 const BRIEF = /(startMs|lastDurationMs) /
 
+/** Fields that the recorded cluster leaves empty once its volumes have schema version 27. */
+const EMPTIED_BY_SCHEMA_27 = [
+  // A tiebreaker on an offline node no longer degrades a volume.
+  /^\w+VirtualMachines? .*\.disks\[\]\.message /,
+  /^DeleteNode \.degradedVolumes/,
+  // A writer is the sole copy until its agent reports, so nothing is rebuilt or fails over.
+  /^WhatIf .*\.shortages/,
+  /^ConfirmNodeOff \.(releasedVolumes|virtualMachines)/,
+]
+
+/** Whether a field of a release's response may be absent from the current one. */
+function mayBeEmpty(version: string, call: string, field: string): boolean {
+  const hadTiebreakers = /^0\.[1-5]\./.test(version)
+  const isEmptied = EMPTIED_BY_SCHEMA_27.some((pattern) => pattern.test(`${call} ${field}`))
+  return BRIEF.test(field) || (hadTiebreakers && isEmptied)
+}
+
 /** Lists whose specs must come back unchanged. */
 const FIRST_LISTS = ['nodes', 'volumes', 'snapshots', 'storagePools', 'storageClasses']
 const SECOND_LISTS = [
@@ -143,7 +160,10 @@ describe.each(versions)('the data written by version %s', (version) => {
       if ('refused' in answer) continue
 
       const shape = shapeOf(now[call])
-      const lost = [...shapeOf(answer)].filter((line) => !shape.has(line) && !BRIEF.test(line))
+      const lost = [...shapeOf(answer)].filter(
+        (line) => !shape.has(line) && !mayBeEmpty(version, call, line),
+      )
+
       expect([call, lost, now[call]?.refused]).toEqual([call, [], undefined])
     }
 
