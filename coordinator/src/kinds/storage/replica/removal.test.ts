@@ -101,7 +101,11 @@ it.each([
   async (_, lines) => {
     const cluster = await prepareCluster({})
     await cluster.script(...lines)
-    report(cluster, 'aa', { without: 'cdef' })
+
+    // The new replica begins to sync, and then loses its connection.
+    const target = dataNodes(cluster).find((node) => node !== 'a')!
+    report(cluster, 'a', { filling: [target, 4096] })
+    report(cluster, 'a', { without: target })
     await cluster.script('operation cancel volume/v')
     cluster.settle()
     expect(dataNodes(cluster)).toHaveLength(2)
