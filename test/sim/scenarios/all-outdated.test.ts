@@ -10,6 +10,7 @@ import {
   migrateVm,
   nodesOf,
   postponeHealing,
+  statusOf,
   untilWritten,
 } from './steps.ts'
 
@@ -109,6 +110,7 @@ it('restarts a diskless VM whose replicas were outdated by the target of its can
     expect([device(target)?.disk, device(other)?.disk]).toEqual(['Outdated', 'Outdated'])
 
     startAgent()
+    await until(() => JSON.stringify(statusOf(scenario, 'web-root')).includes('AllOutdated'), 10)
     await until(() => state().volumes.get('web-root')!.status.phase === 'Ready' && isWriting('web'))
     expect(guestsOf('web')).toHaveLength(1)
   }))

@@ -63,7 +63,7 @@ export function decideRecoverReplica(
 
   volume = detachObsoleteAttachments(draft, stored, volume, { node, report })
 
-  // The node has had no part in the epochs since the restore, which kept the backup's for the above.
+  // Epochs since the restore have skipped this node, so that the above could use the backup's.
   if (findReplica(volume, node)?.drbdNodeId !== undefined) {
     volume = withNewEpoch(state, volume, node)
   }
@@ -90,7 +90,7 @@ function withReportedWrites(
   }
 
   if (isWriting(report.replication)) {
-    // It keeps the grant that it has. Its peers must not refuse it for a failover before the backup.
+    // It keeps its grant. Its peers must not refuse it for a failover before the backup.
     const copy = soleCopyOn(replica, report.copies ? 'Guarded' : 'Alone', stamp.now)
     const listed = withSoleCopy(volume, copy)
     return isReplaced(volume, node) ? withWriter(listed, node, unattached) : listed

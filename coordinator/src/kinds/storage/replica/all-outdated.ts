@@ -53,7 +53,7 @@ export function updateRecoveryOrder(draft: Draft, volume: Volume): Volume {
 }
 
 /**
- * After a cluster restore, puts the volume's writes in doubt, because the backup knows no later grant.
+ * After a cluster restore, puts the writes in doubt, because the backup knows no later grant.
  *
  * Also marks the node's data replica as unconfirmed, and drops any restored
  * instruction to mark Outdated data UpToDate. The newest data may be on a replica that was added

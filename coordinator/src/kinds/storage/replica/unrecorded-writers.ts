@@ -21,6 +21,9 @@ import { activeWriters, withWriter } from './writers.ts'
 /** Prefix of a condition type, followed by the node's name. */
 const UNRECORDED_WRITER = 'UnrecordedWriter.'
 
+/** Matches no epoch, so that a report with it is not fresh. */
+const STALE_EPOCH = -1
+
 /** Marks a volume that a node without a recorded replica may have written, or may still write. */
 export function withUnrecordedWriter(volume: Volume, node: string, now: number): Volume {
   const message = `${node} got a replica after the restored backup, and may have newer writes`
@@ -47,7 +50,7 @@ export function withoutUnrecordedWriter(volume: Volume, node?: string): Volume {
 
 /**
  * Called for each node at its first report after a restore. Any node may have been granted the sole
- * copy since the backup, so no replica is current until DRBD has compared all, or a writer is found.
+ * copy since the backup, so no replica is current until all are compared, or a writer is found.
  */
 export function withWritesInDoubt(
   state: StateView,
@@ -60,7 +63,7 @@ export function withWritesInDoubt(
 
   // The report on record is the backup's. A new epoch would hide whether the node's is a later one.
   const unreported = replicas.map((replica) =>
-    replica.node === node ? { ...replica, reportedEpoch: -1 } : replica,
+    replica.node === node ? { ...replica, reportedEpoch: STALE_EPOCH } : replica,
   )
 
   // A restored grant would let a frozen primary resume, although it may have been replaced since.
