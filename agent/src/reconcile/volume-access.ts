@@ -17,5 +17,7 @@ export interface LocalVolumeAccess {
   readonly isReplaced?: boolean
   /** It accepts writes only with DRBD quorum. */
   readonly needsQuorum?: boolean
+  /** It uses DRBD, even if this node is its sole copy and needs no quorum. */
+  readonly isReplicated?: boolean
   readonly sizeBytes: number
 }

@@ -63,8 +63,8 @@ export function planWait(input: VmPlanInput): VmPlan | undefined {
  *
  * After a failover, a partitioned node may still run the VM until its watchdog kills the guest. To
  * give that watchdog time, this node must first be DRBD Primary with quorum for the whole failover
- * delay. `primarySince` is infinite while this node is not Primary with quorum. A VM without a
- * volume that needs quorum is never self-fenced, so it does not wait.
+ * delay. `primarySince` is infinite while this node is not Primary with quorum. A VM that has
+ * never needed quorum is not self-fenced, so it does not wait.
  */
 function whyMayRunElsewhere(
   {
@@ -74,7 +74,7 @@ function whyMayRunElsewhere(
   }: RunPermission,
   { now, wanted }: VmPlanInput,
 ): string | undefined {
-  if (quorumVolumes.length === 0 || !wanted) return undefined
+  if (!wanted) return undefined
 
   const { failover: failoverSettings, takeover: failoverToThisNode } = wanted
 
@@ -84,6 +84,10 @@ function whyMayRunElsewhere(
   const becamePrimaryLate =
     failoverToThisNode !== undefined && primarySince > failoverToThisNode.at + PROMPT_TAKEOVER_MS
   if (isCoordinatorConnected && !becamePrimaryLate) return undefined
+
+  // The survivor of a pair takes over as the sole copy, without quorum of its own.
+  const isSoleCopyTakeover = becamePrimaryLate && Number.isFinite(primarySince)
+  if (quorumVolumes.length === 0 && !isSoleCopyTakeover) return undefined
 
   const delayMs = Math.max(
     DEFAULT_FAILOVER_AFTER_MS,

@@ -54,8 +54,8 @@ export function createRunPermissions(
 
   /**
    * Condenses the DRBD state of a VM's volumes on this node into one summary. `heldSince` is the
-   * time since which this node has continuously been Primary, with quorum, on all volumes that need
-   * quorum.
+   * time since which this node has continuously been Primary, with quorum, on all replicated
+   * volumes. A sole copy needs no quorum.
    */
   function summarizeVolumes(
     uid: string,
@@ -75,12 +75,13 @@ export function createRunPermissions(
     const peerVerdict = WORST_FIRST.find(findVolumeWith) ?? 'Given'
 
     const quorumVolumes = volumes.filter((name) => accessByVolume.get(name)?.needsQuorum)
+    const replicated = volumes
+      .flatMap((name) => accessByVolume.get(name) ?? [])
+      .filter(({ isReplicated, needsQuorum }) => isReplicated || needsQuorum)
+
     const isPrimaryWithQuorum =
-      quorumVolumes.length > 0 &&
-      quorumVolumes.every(
-        (name) =>
-          accessByVolume.get(name)!.isUsable && accessByVolume.get(name)!.peerVerdict === 'Given',
-      )
+      replicated.length > 0 &&
+      replicated.every((one) => one.isUsable && (!one.needsQuorum || one.peerVerdict === 'Given'))
 
     return {
       peerVerdict,

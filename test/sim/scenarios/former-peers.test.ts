@@ -69,7 +69,7 @@ it.each(CASES)(
         await wait(10_000)
       }
 
-      // Without quorum, the survivor cannot rule out newer writes on a replica that the backup lacks.
+      // Without quorum, the survivor cannot rule out writes on a replica that the backup lacks.
       const isAlone = replicas === 2 && use === 'detached' && obstacle === 'an unreachable peer'
       const force = obstacle === 'a power cut' || isAlone
       if (force) {

@@ -149,7 +149,7 @@ it.each([8, 9] as const)(
       if (drbd === 8) {
         await wait(60_000)
         expect(guestsOf('web')).toEqual([])
-        expect(JSON.stringify(vm().conditions)).toMatch(/may still run the VM.*confirm-off/)
+        expect(JSON.stringify(vm().conditions)).toMatch(new RegExp(`confirm-off ${targetNode}`))
         await run('ConfirmNodeOff', { node: targetNode, why: '' })
       }
 

@@ -1,4 +1,4 @@
-/** A replica that leaves keeps its data, and rejoins if no other can be proven current without it. */
+/** A replica that leaves keeps its data, and rejoins if no other can be proven current. */
 import { describe, expect, it } from 'vitest'
 import { volumesOn } from '../devices.ts'
 import { runScenario, type Scenario } from '../scenario.ts'

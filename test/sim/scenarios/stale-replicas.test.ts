@@ -1,4 +1,4 @@
-/** Two stale replicas can have quorum, and a diskless writer can leave its writes on any one disk. */
+/** Two stale replicas can have quorum, and a diskless writer can write to any one disk. */
 import { expect, it } from 'vitest'
 import { runScenario, type Scenario } from '../scenario.ts'
 import {

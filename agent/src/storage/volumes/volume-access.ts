@@ -56,6 +56,7 @@ function accessOf(replica: DesiredReplica, status: ObservedReplica | undefined):
     isUsable,
     isSecondary: drbdRole === 'Secondary' || awaitsDemotion,
     needsQuorum: replica.replication?.quorum === true,
+    isReplicated: replica.replication !== undefined,
     sizeBytes: status?.sizeBytes ?? 0,
   }
 }

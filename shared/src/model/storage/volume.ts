@@ -14,7 +14,7 @@ export interface PossibleWriter {
   readonly stage: 'Waiting' | 'Attached' | 'Detaching' | 'Replaced' | 'CutOff'
   /** It was promoted, but needs a new proof: after dual-primary mode, or a reboot without data. */
   readonly isUnconfirmed?: boolean
-  /** It had lost quorum when it was replaced, so its node stops the guest. */
+  /** It was replaced and has lost quorum, so its node stops the guest. */
   readonly wasOutvoted?: boolean
 }
 

@@ -3,12 +3,15 @@
  * volume's record and one report. Each write is on a recorded number of disks or on a recorded sole
  * copy, and DRBD compares the data of any two replicas that connect.
  */
+
 import type { Replica, SoleCopy, Volume } from '@keelson/shared/model'
 import { recordedCopies, type StateView, stayingReplicas } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
 import { hasComparedWith, seesUpToDate } from './connections.ts'
 import { isFresh, isReporting } from './epochs.ts'
 import { wasRemovedAfterBackup } from './former-peers.ts'
+import { describeUnsentWrites } from './out-of-sync.ts'
+import { dataReplicas } from './preconditions.ts'
 import { findReplica } from './status.ts'
 import { activeWriters } from './writers.ts'
 
@@ -47,7 +50,9 @@ export function nodesNewerThan(
     .filter((node) => node !== replica.node && !isGivenUp(volume, node))
 
   if (!hasUsableData(volume, replica)) return peers
-  if (isVouchedForByWriter(state, volume, replica)) return []
+
+  const ahead = peersWithUnsentWrites(state, volume, replica)
+  if (ahead.length > 0 || isVouchedForByWriter(state, volume, replica)) return ahead
 
   const uncompared = [...peers.filter((node) => !hasComparedWith(replica, node)), ...retiredNodes]
   if (soleCopies.length > 0) {
@@ -56,6 +61,17 @@ export function nodesNewerThan(
 
   // Too few disks to have completed a write by themselves: a compared one has each of their writes.
   return uncompared.length < recordedCopies(volume) ? [] : uncompared
+}
+
+/** DRBD 8.4 can call two connected replicas UpToDate while one has writes marked for the other. */
+function peersWithUnsentWrites(
+  state: StateView,
+  volume: Volume,
+  replica: Replica,
+): readonly string[] {
+  return dataReplicas(volume)
+    .filter((peer) => describeUnsentWrites(state, volume, peer, replica) !== undefined)
+    .map(({ node }) => node)
 }
 
 /** The nodes that may have a sole copy's writes, and that `replica` has not been compared with. */
@@ -99,6 +115,7 @@ export function inSyncWith(state: StateView, volume: Volume, witness: Replica): 
   return stayingReplicas(state, volume).filter((replica) =>
     replica.node === witness.node
       ? hasUsableData(volume, witness)
-      : seesUpToDate(witness, replica.node),
+      : seesUpToDate(witness, replica.node) &&
+        describeUnsentWrites(state, volume, witness, replica) === undefined,
   )
 }

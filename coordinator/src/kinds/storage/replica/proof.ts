@@ -2,6 +2,7 @@
 
 import { KeelsonError } from '@keelson/shared/errors'
 import type { Replica, Volume } from '@keelson/shared/model'
+import { OUT_OF_SYNC } from '@keelson/shared/model'
 import { isLimitedToTwoNodes, type StateView, stayingReplicas } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
 import { isConnected } from './connections.ts'
@@ -46,6 +47,10 @@ export function whyNotCurrent(
   const newer = newerNodes.find(isUsable) ?? newerNodes[0]
   if (newer === undefined) return undefined
 
+  // No resync follows by itself, so the condition names the command.
+  const outOfSync = volume.status.conditions.find(({ type }) => type === OUT_OF_SYNC)
+  if (outOfSync) return { problem: outOfSync.message, remedy: `or use ${newer}` }
+
   const isSoleCopy = findSoleCopy(volume, newer) !== undefined
   const problem = `${newer} may have writes that ${replica.node} lacks${isSoleCopy ? ', because it is the sole copy' : ''}`
 
@@ -54,6 +59,10 @@ export function whyNotCurrent(
     const command = `keelson volume resolve ${name} --discard ${replica.node}`
     const remedy = `${replica.node} was removed after the restored backup; to discard its data: ${command}`
     return { problem, remedy }
+  }
+
+  if (isOnline(state, newer) && volume.status.retiredNodes?.includes(newer)) {
+    return { problem, remedy: `wait until the removal from ${newer} has finished` }
   }
 
   if (isUsable(newer)) {

@@ -57,6 +57,20 @@ export function recordRedundancy(state: StateView, original: Volume, now: number
   return withWitnessesListed(released, proof, { mustList, now })
 }
 
+/**
+ * Names the source of a new replica as the sole copy if too few others are in sync. The new replica
+ * counts among those that may have writes, so its failure would otherwise leave none current.
+ */
+export function listSourceOfNewReplica(state: StateView, volume: Volume, now: number): Volume {
+  const stored = state.volumes.get(volume.meta.name)
+  if (!stored || volume.status.soleCopies || activeWriters(volume).length > 0) return volume
+  if (stayingReplicas(state, volume).length <= stayingReplicas(state, stored).length) return volume
+
+  const proof = proveRedundancy(state, stored)
+  if (!proof || proof.diskCount >= recordedCopies(stored)) return volume
+  return withWitnessesListed(volume, proof, { mustList: true, now })
+}
+
 function withCopies(volume: Volume, copies: number): Volume {
   if (copies === recordedCopies(volume)) return volume
   return withStatus(volume, { copies: copies === MINIMUM_COPIES ? undefined : copies })

@@ -25,7 +25,7 @@ it('refuses to cancel a move whose target is the last reachable replica', async 
   })
 
   await expect(script('operation cancel volume/v')).rejects.toThrow(
-    'needs its replica on d: no other is healthy',
+    'needs its replica on d: the replica on b is offline',
   )
 })
 

@@ -20,6 +20,7 @@ import { parkedNode } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
 import { replicasWithAllWrites } from './current-replicas.ts'
 import { isFresh } from './epochs.ts'
+import { describeUnsentWrites } from './out-of-sync.ts'
 import { dataReplicas, describeReplicaPhases, hasSynced } from './preconditions.ts'
 import { whyNotCurrent } from './proof.ts'
 import { withRetiredNode } from './retirement.ts'
@@ -106,7 +107,10 @@ function whyDataReplicaNeeded(
     whyUnreported(state, volume) ??
     whyPrimaryWouldHang(state, volume, replica) ??
     whySoleCopy(state, volume, replica) ??
-    (isNew ? undefined : whyNeededForRedundancy(state, volume, replica, others)) ??
+    whyAhead(state, volume, replica, others) ??
+    (isNew && !hasSynced(replica)
+      ? undefined
+      : whyNeededForRedundancy(state, volume, replica, others)) ??
     whyLastCurrent(state, volume, replica, others)
   )
 }
@@ -124,7 +128,11 @@ function hasNoWritesOfItsOwn(state: StateView, volume: Volume, replica: Replica)
   const parked = parkedNode(state, volume)
   if (parked === replica.node) {
     const isSoleCopy = soleCopies?.some(({ node }) => node === parked)
-    return !isSoleCopy && replicasWithAllWrites(state, volume).length >= 2
+    return (
+      !isSoleCopy &&
+      !whyUnreported(state, volume) &&
+      replicasWithAllWrites(state, volume).length >= 2
+    )
   }
 
   if (parked === undefined || move?.toNode !== replica.node) return false
@@ -293,6 +301,19 @@ function whyPrimaryWouldHang(
 
 function isHealthy(state: StateView, { status }: Volume, { node, phase }: Replica): boolean {
   return phase === 'Ready' && isOnline(state, node) && node !== status.discardingNode
+}
+
+function whyAhead(
+  state: StateView,
+  volume: Volume,
+  replica: Replica,
+  others: readonly Replica[],
+): RemovalObstacle | undefined {
+  const problem = others
+    .map((other) => describeUnsentWrites(state, volume, replica, other))
+    .find(Boolean)
+
+  return problem === undefined ? undefined : { problem }
 }
 
 function whySoleCopy(

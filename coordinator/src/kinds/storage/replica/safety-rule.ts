@@ -6,7 +6,7 @@ import { isClearingForRollback, sameData, type Volume } from '@keelson/shared/mo
 import { connectedReplicas, requiredCopies, type StateView } from '../../../state/index.ts'
 import { withNewEpoch } from './epochs.ts'
 import { updateGrants } from './grants.ts'
-import { recordRedundancy } from './redundancy.ts'
+import { listSourceOfNewReplica, recordRedundancy } from './redundancy.ts'
 import { reinstateIfNeeded } from './retirement.ts'
 import { withStatus } from './status.ts'
 import {
@@ -22,7 +22,11 @@ import { activeWriters, isReplaced } from './writers.ts'
 type Step = (state: StateView, volume: Volume, now: number) => Volume
 
 /** These need no report from after the change that is being stored. */
-const STEPS_AT_ONCE: readonly Step[] = [followAttachments, replaceLostWriters]
+const STEPS_AT_ONCE: readonly Step[] = [
+  followAttachments,
+  replaceLostWriters,
+  listSourceOfNewReplica,
+]
 
 const STEPS_ON_REPORTS: readonly Step[] = [
   endWriters,

@@ -19,7 +19,7 @@ import { refuseVolume, refuseVolumeInUse } from '../../common/refuse.ts'
 import { isConnected, isQuorate, outOfSyncBytes } from './connections.ts'
 import { isFormerPeer } from './former-peers.ts'
 import { dataReplicas } from './preconditions.ts'
-import { acceptAsCurrent, findSoleCopy } from './sole-copies.ts'
+import { acceptAsCurrent, findSoleCopy, withUnknownWriter } from './sole-copies.ts'
 import { withStatus } from './status.ts'
 import { isUsedOn } from './unreachable-node.ts'
 import { putVolume, requireAvailable, touchNodes, volumeSubject } from './volume-record.ts'
@@ -222,7 +222,10 @@ export function updateSplitBrainCondition(draft: Draft, volume: Volume, reported
   const resolveCommand = `keelson volume resolve ${name} --discard NODE`
   const message = `${describeSides([reported, ...diverged])}; choose whose changes to discard: ${resolveCommand}`
   draft.event('Warning', CONDITION, `volume/${name}`, message)
-  return withSplitBrainCondition(volume, 'WentApart', message, draft.stamp.now)
+
+  // Two sides have written, so the count of disks says nothing about either.
+  const inDoubt = volume.status.soleCopies ? volume : withUnknownWriter(volume, draft.stamp.now)
+  return withSplitBrainCondition(inDoubt, 'WentApart', message, draft.stamp.now)
 }
 
 /** Sets the SplitBrain condition: False for the reason "Connected", and True for any other. */

@@ -19,7 +19,14 @@ import { hasApplied, isFresh, withNewEpoch } from './epochs.ts'
 import { afterConfirmation, afterRelease, findSoleCopy, withoutSoleCopy } from './sole-copies.ts'
 import { findReplica, withStatus } from './status.ts'
 import { isConfirmedOff } from './unreachable-node.ts'
-import { activeWriters, findWriter, isOutvoted, lacksDisks, withWriter } from './writers.ts'
+import {
+  activeWriters,
+  findWriter,
+  isOutvoted,
+  lacksDisks,
+  stopsWithoutPeers,
+  withWriter,
+} from './writers.ts'
 
 /** Brings the writers in line with the attachments. */
 export function followAttachments(state: StateView, original: Volume): Volume {
@@ -103,7 +110,8 @@ export function endWriters(state: StateView, original: Volume, now: number): Vol
     if (hasReleased(state, volume, writer)) {
       volume = withWriter(afterRelease(state, volume, writer, now), node, undefined)
     } else if (stage === 'Replaced' && isRefusedByEnough(state, volume, node)) {
-      volume = withWriter(volume, node, { ...writer, stage: 'CutOff' })
+      const outvoted = stopsWithoutPeers(state, volume, node) && { wasOutvoted: true }
+      volume = withWriter(volume, node, { ...writer, stage: 'CutOff', ...outvoted })
     }
   }
 

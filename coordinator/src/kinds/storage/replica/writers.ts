@@ -45,8 +45,7 @@ export function isOutvoted(state: StateView, volume: Volume, node: string): bool
   if (!isNodeLost(state, volume, node)) return false
   if (isReplaced(volume, node)) return findWriter(volume, node)?.wasOutvoted === true
 
-  const soleCopy = volume.status.soleCopies?.find((copy) => copy.node === node)
-  if (!needsQuorum(state, volume) || (soleCopy && soleCopy.stage !== 'Guarded')) return false
+  if (!stopsWithoutPeers(state, volume, node)) return false
 
   // A connection that is still in its handshake may give the node a disk at any time.
   const isOutOfReach = (replica: Replica): boolean =>
@@ -56,6 +55,12 @@ export function isOutvoted(state: StateView, volume: Volume, node: string): bool
     )
 
   return lacksDisks(state, volume, node, isOutOfReach)
+}
+
+/** Whether the node reports a loss of quorum when it loses its peers. */
+export function stopsWithoutPeers(state: StateView, volume: Volume, node: string): boolean {
+  const soleCopy = volume.status.soleCopies?.find((copy) => copy.node === node)
+  return needsQuorum(state, volume) && (soleCopy?.stage ?? 'Guarded') === 'Guarded'
 }
 
 /** Whether the node can add no write to its peers without the replicas that are out of reach. */

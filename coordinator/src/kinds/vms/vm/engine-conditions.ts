@@ -12,6 +12,7 @@ import { whyCannotWrite } from '../../common/volume-outage.ts'
 import { replicasWithAllWrites } from '../../storage/replica/current-replicas.ts'
 import { whyNoneCurrent } from '../../storage/replica/proof.ts'
 import { findReplica } from '../../storage/replica/status.ts'
+import { whyNotWritable } from '../../storage/replica/write-waits.ts'
 import { failoverDelayMs } from './failover-delay.ts'
 import {
   hasStaleQuorumCondition,
@@ -54,9 +55,25 @@ export function engineConditions(
       ? nodeOfflineCondition(state, onOfflineNode ?? vm)
       : (noQuorumCondition(state, vm) ??
         diskUnavailableCondition(state, vm, phase) ??
-        readyCondition(engine, node, phase))
+        withVolumeRemedy(state, vm, readyCondition(engine, node, phase)))
 
   return isPlaced ? [ready, migratable] : [ready]
+}
+
+/** A guest that is paused in a handover waits for the other node that has its volumes attached. */
+function withVolumeRemedy(
+  state: StateView,
+  { status }: VirtualMachine,
+  ready: DerivedCondition,
+): DerivedCondition {
+  if (ready.reason !== 'Paused') return ready
+
+  const obstacle = status.disks
+    .flatMap(({ volume }) => state.volumes.get(volume) ?? [])
+    .map((volume) => whyNotWritable(state, volume))
+    .find(Boolean)
+
+  return obstacle ? { ...ready, message: `${ready.message}; ${obstacle.remedy}` } : ready
 }
 
 const READY_PHASES: ReadonlySet<VirtualMachinePhase> = new Set(['Running', 'Migrating'])
@@ -113,9 +130,11 @@ function noQuorumCondition(state: StateView, vm: VirtualMachine): DerivedConditi
   if (!volume) return undefined
 
   const obstacle = whyWaitsForQuorum(state, vm)
+  const remedy = whyNotWritable(state, volume)?.remedy
+  const alternative = remedy ? `; otherwise, ${remedy}` : ''
   const outlook = obstacle
     ? `it waits, because ${obstacle}`
-    : `it restarts on another node after ${failoverDelayMs(state, vm) / 1_000} s, if its placement rules and capacity allow`
+    : `it restarts on another node after ${failoverDelayMs(state, vm) / 1_000} s, if its placement rules and capacity allow${alternative}`
 
   const message = `the VM cannot write: volume ${volume.meta.name} has no quorum or no reachable data on ${vm.status.node}; ${outlook}`
   return { type: 'Ready', status: 'False', reason: NO_QUORUM, message }
