@@ -20,6 +20,7 @@ import {
   initializeCluster,
   populate,
   type Stamps,
+  stampedCommand,
   type WalkAction,
   walkRunOptions,
 } from '../../testing/index.ts'
@@ -438,7 +439,10 @@ async function walkUntilCrash(
     }
   }
 
+  // As in a new cluster. An older schema does not keep all of a record.
+  const forms = { oldest: RECORD_SCHEMAS.newest, written: RECORD_SCHEMAS.newest }
   await submitAll([initializeCluster(scene)])
+  await submitAll([stampedCommand(scene, 'SetRecordForms', '', { forms })])
   await submitAll(populate(scene))
   for (const action of actions) await submitAll(actionToCommands(scene, action))
   const acknowledged = (await Promise.all(replies)).flatMap((reply) => reply?.revision ?? [])
