@@ -223,7 +223,6 @@ describe('moves', () => {
     expect(made.length).toBeGreaterThan(2)
     expect(made.length + skipped.length, JSON.stringify(done.moves)).toBe(plan.moves.length)
 
-    // Tie-breakers follow the replicas after the rebalance has ended.
     const phases = async (): Promise<string[]> =>
       (await answer('volume list')).volumes.map(
         ({ status }: { status: { phase: string } }) => status.phase,

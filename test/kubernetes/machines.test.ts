@@ -345,7 +345,6 @@ it('hotplugs the copy of a Keelson volume, and unplugs it', async () => {
 
   expect(await keelson('volume', 'delete', 'old')).toMatchObject({ code: 0 })
 
-  // Its tiebreaker has no other node to go to, and could block the drain below.
   await kubectl('delete', 'vmdisk/extra', ...IN)
 })
 

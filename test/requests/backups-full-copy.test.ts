@@ -18,10 +18,11 @@ afterEach(async () => {
   expect(cluster.problems).toEqual([])
 })
 
-async function attach(role = 'Diskful'): Promise<string> {
-  const { node } = cluster.state.volumes
-    .get('data')!
-    .status.replicas.find((one) => one.role === role)!
+async function attach({ hasReplica = true } = {}): Promise<string> {
+  const { replicas } = cluster.state.volumes.get('data')!.status
+  const { node } = cluster.agents.find(
+    (agent) => replicas.some((one) => one.node === agent.node) === hasReplica,
+  )!
 
   await cluster.call('AttachVolume', { volume: 'data', node })
   return node
@@ -59,12 +60,15 @@ it('does not delay a failover when the primary is lost during the copy', async (
     message: expect.stringContaining('offline'),
   })
 
-  const other = cluster.state.volumes.get('data')!.status.replicas[1]!.node
+  const other = cluster.state.volumes
+    .get('data')!
+    .status.replicas.find((one) => one.node !== node)!.node
+
   await cluster.call('AttachVolume', { volume: 'data', node: other, force: true })
 })
 
 it('refuses to back up a volume that is attached on a node without a replica', async () => {
-  await attach('TieBreaker')
+  await attach({ hasReplica: false })
   await expect(cluster.backUp('a')).rejects.toThrow(/full copies.*use it on a node with a replica/)
 })
 

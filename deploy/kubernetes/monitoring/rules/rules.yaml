@@ -23,7 +23,8 @@ spec:
             summary: Coordinator {{ $labels.instance }} is not responding.
             command: keelson cluster status
         - alert: KeelsonCommitsSlow
-          expr: histogram_quantile(0.99, sum by (le) (rate(keelson_commit_duration_seconds_bucket[10m]))) >
+          expr:
+            histogram_quantile(0.99, sum by (le) (rate(keelson_commit_duration_seconds_bucket[10m]))) >
             0.5
           for: 10m
           labels:
@@ -134,7 +135,8 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: Disk {{ $labels.disk }} of node {{ $labels.node }} has used {{ $value | humanizePercentage
+            summary:
+              Disk {{ $labels.disk }} of node {{ $labels.node }} has used {{ $value | humanizePercentage
               }} of its endurance.
             command: keelson disk list --troubled --node {{ $labels.node }}
         - alert: KeelsonHardwareFails
@@ -150,7 +152,8 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: Link {{ $labels.link }} of node {{ $labels.node }} changed carrier state {{ $value |
+            summary:
+              Link {{ $labels.link }} of node {{ $labels.node }} changed carrier state {{ $value |
               humanize }} times within an hour.
             command: keelson node hardware show {{ $labels.node }} --section nics
         - alert: KeelsonVolumesFailed
@@ -203,7 +206,8 @@ spec:
             summary: Pool {{ $labels.node }}/{{ $labels.pool }} has {{ $value | humanizePercentage }} left.
             command: keelson pool show {{ $labels.node }}/{{ $labels.pool }}
         - alert: KeelsonNoRoomForLostHost
-          expr: max by (pool) (keelson_pool_size_bytes) > sum by (pool) (keelson_pool_free_bytes) and count by
+          expr:
+            max by (pool) (keelson_pool_size_bytes) > sum by (pool) (keelson_pool_free_bytes) and count by
             (pool) (keelson_pool_size_bytes) > 1
           for: 30m
           labels:

@@ -22,7 +22,7 @@ import type { TestNode, WorkerNode } from '../../node/index.ts'
 import { applyShippedRbac } from '../../shipped-rbac.ts'
 import { serveSharedDisks, startNodePlugin } from './shared-disks.ts'
 
-/** A third agent outside Kubernetes, which holds the volumes' tiebreakers. */
+/** A third agent outside Kubernetes, which gets no workloads. */
 const WITNESS = 'witness'
 
 /** Simulated agents have no watchdog, so the suite runs the real one for them. */
