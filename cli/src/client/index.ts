@@ -4,6 +4,7 @@
 
 export { type Follow, follow, followWatch, listPages, type Page } from '@keelson/shared/client'
 export * from './client.ts'
+export { listEvery } from './list.ts'
 export { withRequestId } from './request-id.ts'
 export * from './wait.ts'
 export { withWarnings } from './warnings.ts'

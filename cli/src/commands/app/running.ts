@@ -2,8 +2,7 @@
  * `keelson app list` and `show`: the app instances that Kubernetes reports through the coordinator.
  */
 import { AppServiceService, GetAppResponse, ListAppsResponse } from '@keelson/shared/api'
-import { requestFor } from '@keelson/shared/contract'
-import { listPages } from '../../client/index.ts'
+import { listEvery } from '../../client/index.ts'
 import { detailView, listJson, listView } from '../../resource/index.ts'
 import { defineVerb, listingFlags, text, toggle } from '../../verb/index.ts'
 import { appKind } from './kind.ts'
@@ -35,18 +34,14 @@ export const list = defineVerb({
   async run({ flags, session }) {
     const client = await session.client()
     const asked = {
-      labelSelector: flags.selector,
-      nameFilter: flags.match,
+      labelSelector: flags.selector ?? '',
+      nameFilter: flags.match ?? '',
       where: [...flags.where],
       orderBy: flags.sortBy ?? '-status.phase',
     }
 
     const { listApps } = AppServiceService
-    const { items: apps } = await listPages(
-      (pageSize, pageToken) =>
-        client.call(listApps, requestFor(listApps, { ...asked, pageSize, pageToken })),
-      (page) => page.apps,
-    )
+    const apps = await listEvery(client, listApps, asked, (page) => page.apps)
 
     const json = ListAppsResponse.toJSON(ListAppsResponse.fromPartial({ apps }))
     await session.print(listView(appKind, apps, listJson('apps', json)))

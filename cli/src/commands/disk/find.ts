@@ -1,18 +1,12 @@
 /** Lists physical disks through the API, and resolves a disk argument. */
 import { type Disk, DiskServiceService } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
-import { type Client, listPages } from '../../client/index.ts'
+import { type Client, listEvery } from '../../client/index.ts'
 import type { parseDisk } from './kind.ts'
 
 /** All disks, or those of one node. */
-export async function allDisks(client: Pick<Client, 'call'>, node: string): Promise<Disk[]> {
-  const { items } = await listPages(
-    (pageSize, pageToken) =>
-      client.call(DiskServiceService.listDisks, { node, pageSize, pageToken }),
-    ({ disks }) => disks,
-  )
-
-  return items
+export function allDisks(client: Pick<Client, 'call'>, node: string): Promise<Disk[]> {
+  return listEvery(client, DiskServiceService.listDisks, { node }, ({ disks }) => disks)
 }
 
 /** Resolves a disk reference; throws NOT_FOUND with a list of the node's disks. */

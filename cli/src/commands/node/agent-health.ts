@@ -1,6 +1,5 @@
 /** Checks that a restarted agent is connected and its replicas are as healthy as before. */
 import {
-  ListVolumesRequest,
   type Node,
   NodePhase,
   NodeServiceService,
@@ -12,7 +11,7 @@ import {
 } from '@keelson/shared/api'
 import { ifFound, KeelsonError } from '@keelson/shared/errors'
 import { attempts } from '@keelson/shared/runtime'
-import { type Client, listPages } from '../../client/index.ts'
+import { type Client, listEvery } from '../../client/index.ts'
 import { duration, size } from '../../output/index.ts'
 import type { Session } from '../../verb/index.ts'
 
@@ -34,17 +33,8 @@ export async function readyVolumes(client: Client, node: string): Promise<ReadyV
 }
 
 /** Volumes with a replica on a node. */
-export async function volumesOn(client: Client, node: string): Promise<readonly Volume[]> {
-  const { items } = await listPages(
-    (pageSize, pageToken) =>
-      client.call(
-        VolumeServiceService.listVolumes,
-        ListVolumesRequest.fromPartial({ pageSize, pageToken, node }),
-      ),
-    ({ volumes }) => volumes,
-  )
-
-  return items
+export function volumesOn(client: Client, node: string): Promise<readonly Volume[]> {
+  return listEvery(client, VolumeServiceService.listVolumes, { node }, ({ volumes }) => volumes)
 }
 
 function readyOf(volumes: readonly Volume[], node: string): ReadyVolumes {

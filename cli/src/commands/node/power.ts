@@ -1,13 +1,12 @@
 /** `keelson node power`: read and switch the power of nodes through their BMCs. */
 import {
   CheckNodePowerResponse,
-  ListNodesRequest,
   Node,
   NodePowerAction,
   NodeServiceService,
   SetNodePowerResponse,
 } from '@keelson/shared/api'
-import { listPages } from '../../client/index.ts'
+import { listEvery } from '../../client/index.ts'
 import { EXIT_CODES } from '../../errors/index.ts'
 import { type Column, createTable, describe, toneOf } from '../../output/index.ts'
 import { outcomeView } from '../../resource/index.ts'
@@ -97,14 +96,7 @@ export const power: VerbGroup = {
 
 async function list(session: Session): Promise<void> {
   const client = await session.client()
-  const { items } = await listPages(
-    (pageSize, pageToken) =>
-      client.call(
-        NodeServiceService.listNodes,
-        ListNodesRequest.fromPartial({ pageSize, pageToken }),
-      ),
-    (page) => page.nodes,
-  )
+  const items = await listEvery(client, NodeServiceService.listNodes, {}, (page) => page.nodes)
 
   await session.print({
     json: { nodes: items.map((node) => Node.toJSON(node)) },

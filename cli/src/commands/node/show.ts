@@ -1,13 +1,12 @@
 /** Formats the output of `keelson node show`: details, pools and a hardware summary. */
 import {
-  ListStoragePoolsRequest,
   type Node,
   NodeServiceService,
   type StoragePool,
   StoragePoolServiceService,
 } from '@keelson/shared/api'
 import { ifFound } from '@keelson/shared/errors'
-import { type Client, listPages } from '../../client/index.ts'
+import { type Client, listEvery } from '../../client/index.ts'
 import type { Description } from '../../output/index.ts'
 import type { Session } from '../../verb/index.ts'
 import { poolKind, poolProblems } from '../pool/index.ts'
@@ -39,18 +38,9 @@ export async function describeNode(session: Session, node: Node) {
   }
 }
 
-async function poolsOf(node: string, client: Client): Promise<readonly StoragePool[]> {
+function poolsOf(node: string, client: Client): Promise<readonly StoragePool[]> {
   const { listStoragePools } = StoragePoolServiceService
-  const { items } = await listPages(
-    (pageSize, pageToken) =>
-      client.call(
-        listStoragePools,
-        ListStoragePoolsRequest.fromPartial({ node, pageSize, pageToken }),
-      ),
-    (page) => page.storagePools,
-  )
-
-  return items
+  return listEvery(client, listStoragePools, { node }, (page) => page.storagePools)
 }
 
 /** A node is shown even if it has not reported its hardware. */

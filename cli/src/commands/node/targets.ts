@@ -1,8 +1,8 @@
 /** Resolves which nodes a command acts on, and their SSH addresses. */
-import { ListNodesRequest, type Node, NodeServiceService } from '@keelson/shared/api'
+import { type Node, NodeServiceService } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
 import { isTalos, RACK_LABEL } from '@keelson/shared/model'
-import { listPages } from '../../client/index.ts'
+import { listEvery } from '../../client/index.ts'
 import { usageError } from '../../errors/index.ts'
 import { parseSshAddress, readKnownHosts, type SshTarget } from '../../servers/index.ts'
 import type { Session } from '../../verb/index.ts'
@@ -69,14 +69,5 @@ function namesOf(nodes: readonly Node[]): string[] {
 /** The nodes that match a label selector; all for an empty one. */
 export async function nodesBy(session: Session, labelSelector: string): Promise<readonly Node[]> {
   const client = await session.client()
-  const { items } = await listPages(
-    (pageSize, pageToken) =>
-      client.call(
-        NodeServiceService.listNodes,
-        ListNodesRequest.fromPartial({ labelSelector, pageSize, pageToken }),
-      ),
-    ({ nodes }) => nodes,
-  )
-
-  return items
+  return listEvery(client, NodeServiceService.listNodes, { labelSelector }, ({ nodes }) => nodes)
 }

@@ -1,7 +1,6 @@
 /** `keelson node unenroll`: remove a node from the cluster and uninstall its agent. */
 import {
   ClusterServiceService,
-  ListVirtualMachinesRequest,
   NodePhase,
   NodeServiceService,
   StoragePoolServiceService,
@@ -10,7 +9,7 @@ import {
 } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
 import { sleep } from '@keelson/shared/runtime'
-import { type Client, listPages } from '../../client/index.ts'
+import { type Client, listEvery } from '../../client/index.ts'
 import { outcomeView } from '../../resource/index.ts'
 import {
   agentSection,
@@ -112,29 +111,23 @@ export function requireExpectedNode(found: SurveyedAgent, name: string, clusterI
 
 /** Throws FAILED_PRECONDITION with counts of the resources on the node. */
 async function refuseUsed(client: Client, node: string): Promise<void> {
-  const page = (pageSize: number, pageToken: string) =>
-    ListVirtualMachinesRequest.fromPartial({ node, pageSize, pageToken })
-
   const [volumes, vms, pools] = await Promise.all([
-    listPages(
-      (...at) => client.call(VolumeServiceService.listVolumes, page(...at)),
-      (response) => response.volumes,
+    listEvery(client, VolumeServiceService.listVolumes, { node }, (page) => page.volumes),
+    listEvery(
+      client,
+      VirtualMachineServiceService.listVirtualMachines,
+      { node },
+      (page) => page.virtualMachines,
     ),
-    listPages(
-      (...at) => client.call(VirtualMachineServiceService.listVirtualMachines, page(...at)),
-      (response) => response.virtualMachines,
-    ),
-    listPages(
-      (...at) => client.call(StoragePoolServiceService.listStoragePools, page(...at)),
-      (response) => response.storagePools,
+    listEvery(
+      client,
+      StoragePoolServiceService.listStoragePools,
+      { node },
+      (page) => page.storagePools,
     ),
   ])
 
-  const counts = [
-    `${volumes.items.length} volumes`,
-    `${vms.items.length} VMs`,
-    `${pools.items.length} pools`,
-  ]
+  const counts = [`${volumes.length} volumes`, `${vms.length} VMs`, `${pools.length} pools`]
   if (counts.every((count) => count.startsWith('0 '))) return
   throw new KeelsonError('FAILED_PRECONDITION', `${node} has ${counts.join(', ')}`, {
     reason: 'in-use',

@@ -5,10 +5,8 @@ import {
   NodeServiceService,
   VirtualMachineServiceService,
 } from '@keelson/shared/api'
-import { requestFor } from '@keelson/shared/contract'
 import { errorChain, isCode, KeelsonError } from '@keelson/shared/errors'
-import type { UnaryMethod } from '@keelson/shared/grpc'
-import { listPages } from '../../client/index.ts'
+import { listEvery } from '../../client/index.ts'
 import {
   type PlatformContext,
   type PlatformServer,
@@ -19,34 +17,17 @@ import type { Session } from '../../verb/index.ts'
 import type { Logins } from '../cluster/lifecycle/index.ts'
 import { programVersion } from '../version/index.ts'
 
-/** The items of all pages of a list method. */
-export async function listEvery<
-  Request extends object,
-  Page extends { readonly nextPageToken: string },
-  Item,
->(
-  session: Session,
-  method: UnaryMethod<Request, Page>,
-  itemsOf: (page: Page) => readonly Item[],
-): Promise<readonly Item[]> {
-  const client = await session.client()
-  const { items } = await listPages(
-    (pageSize, pageToken) => client.call(method, requestFor(method, { pageSize, pageToken })),
-    itemsOf,
-  )
-
-  return items
-}
-
 /** Logs in to all nodes, and locks and surveys them. The others are failures in the report. */
 export async function openNodes(
   session: Session,
   logins: Logins,
   report: Report,
 ): Promise<PlatformServer[]> {
+  const client = await session.client()
+  const nodes = await listEvery(client, NodeServiceService.listNodes, {}, (page) => page.nodes)
   const servers: PlatformServer[] = []
 
-  for (const node of await listEvery(session, NodeServiceService.listNodes, (page) => page.nodes)) {
+  for (const node of nodes) {
     const { name } = node.meta!
     if (node.status?.simulated) continue
 
@@ -77,9 +58,11 @@ export async function hasLayer(session: Session): Promise<boolean> {
 
 /** The facts for the preflight checks. */
 export async function readContext(session: Session): Promise<PlatformContext> {
+  const client = await session.client()
   const networks = await listEvery(
-    session,
+    client,
     NetworkServiceService.listNetworks,
+    {},
     (page) => page.networks,
   )
 
@@ -96,8 +79,9 @@ export async function readContext(session: Session): Promise<PlatformContext> {
     .filter(({ cidr }) => !cidr.includes(':'))
 
   const vms = await listEvery(
-    session,
+    client,
     VirtualMachineServiceService.listVirtualMachines,
+    {},
     (page) => page.virtualMachines,
   )
 

@@ -13,6 +13,7 @@ import {
   PLATFORM_ROLE_LABEL,
   plural,
 } from '@keelson/shared/model'
+import { listEvery } from '../../client/index.ts'
 import { usageError } from '../../errors/index.ts'
 import {
   backUpKubernetes,
@@ -33,7 +34,7 @@ import {
 } from '../../servers/index.ts'
 import { defineVerb, type Session, text, toggle, type Verb } from '../../verb/index.ts'
 import { createLogins, loginFlags } from '../cluster/lifecycle/index.ts'
-import { listEvery, openNodes } from './cluster.ts'
+import { openNodes } from './cluster.ts'
 
 /** Volumes that were created by hand and bound to a claim later have other names. */
 const PROVISIONED = /(^|\/)pvc-[\da-f-]{36}$/
@@ -177,10 +178,18 @@ async function uninstall(
 }
 
 async function listPodVolumes(session: Session): Promise<Volume[]> {
-  const volumes = await listEvery(session, VolumeServiceService.listVolumes, (page) => page.volumes)
+  const client = await session.client()
+  const volumes = await listEvery(
+    client,
+    VolumeServiceService.listVolumes,
+    {},
+    (page) => page.volumes,
+  )
+
   const vms = await listEvery(
-    session,
+    client,
     VirtualMachineServiceService.listVirtualMachines,
+    {},
     (page) => page.virtualMachines,
   )
 

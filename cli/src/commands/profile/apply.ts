@@ -4,8 +4,6 @@
  */
 import {
   BridgeServiceService,
-  ListBridgesRequest,
-  ListStoragePoolsRequest,
   NodeServiceService,
   type ObjectMeta,
   StoragePoolServiceService,
@@ -16,7 +14,7 @@ import {
   profileMismatchReasons,
   type ResolvedProfile,
 } from '@keelson/shared/profiles'
-import { type Client, listPages } from '../../client/index.ts'
+import { type Client, listEvery } from '../../client/index.ts'
 import { usageError } from '../../errors/index.ts'
 import { type Column, renderTable } from '../../output/index.ts'
 import { requireResponseField } from '../../resource/index.ts'
@@ -100,26 +98,17 @@ async function look(
   name: string,
   wanted: string | undefined,
 ): Promise<{ readonly host: ProfileTarget; readonly profile: ResolvedProfile }> {
-  const [answer, { hardware }, specs, { items }, bridges] = await Promise.all([
+  const [answer, { hardware }, specs, pools, bridges] = await Promise.all([
     client.call(NodeServiceService.getNode, { name }),
     client.call(NodeServiceService.getNodeHardware, { node: name, sections: [] }),
     readSpecs(client),
-    listPages(
-      (pageSize, pageToken) =>
-        client.call(
-          StoragePoolServiceService.listStoragePools,
-          ListStoragePoolsRequest.fromPartial({ node: name, pageSize, pageToken }),
-        ),
+    listEvery(
+      client,
+      StoragePoolServiceService.listStoragePools,
+      { node: name },
       (page) => page.storagePools,
     ),
-    listPages(
-      (pageSize, pageToken) =>
-        client.call(
-          BridgeServiceService.listBridges,
-          ListBridgesRequest.fromPartial({ node: name, pageSize, pageToken }),
-        ),
-      (page) => page.bridges,
-    ),
+    listEvery(client, BridgeServiceService.listBridges, { node: name }, (page) => page.bridges),
   ])
 
   const node = requireResponseField(answer.node, `node "${name}"`)
@@ -141,7 +130,7 @@ async function look(
   const namesOf = (all: readonly { readonly meta?: ObjectMeta | undefined }[]) =>
     new Set(all.map(({ meta }) => meta?.name ?? ''))
 
-  const known = { pools: namesOf(items), bridges: namesOf(bridges.items) }
+  const known = { pools: namesOf(pools), bridges: namesOf(bridges) }
   return { profile, host: { node, sections, ...known, reserve } }
 }
 

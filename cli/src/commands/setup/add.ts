@@ -5,13 +5,11 @@ import {
   type Bridge,
   BridgeServiceService,
   ClusterServiceService,
-  ListBridgesRequest,
-  ListNodesRequest,
   type Node,
   NodeServiceService,
 } from '@keelson/shared/api'
 import { checkName, hostOf, PLATFORM_ROLE_LABEL } from '@keelson/shared/model'
-import { type Client, listPages } from '../../client/index.ts'
+import { type Client, listEvery } from '../../client/index.ts'
 import { usageError } from '../../errors/index.ts'
 import { cidrContains } from '../../resource/index.ts'
 import {
@@ -238,21 +236,12 @@ function warnOfLostMember(
 
 async function readCluster(client: Client): Promise<ExistingCluster> {
   const { status } = await client.call(ClusterServiceService.getClusterStatus, {})
-  const { items: nodes } = await listPages(
-    (pageSize, pageToken) =>
-      client.call(
-        NodeServiceService.listNodes,
-        ListNodesRequest.fromPartial({ pageSize, pageToken }),
-      ),
-    (page) => page.nodes,
-  )
+  const nodes = await listEvery(client, NodeServiceService.listNodes, {}, (page) => page.nodes)
 
-  const { items: bridges } = await listPages(
-    (pageSize, pageToken) =>
-      client.call(
-        BridgeServiceService.listBridges,
-        ListBridgesRequest.fromPartial({ pageSize, pageToken }),
-      ),
+  const bridges = await listEvery(
+    client,
+    BridgeServiceService.listBridges,
+    {},
     (page) => page.bridges,
   )
 

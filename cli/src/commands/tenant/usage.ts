@@ -1,6 +1,6 @@
 /** `keelson usage show`: report daily resource usage per tenant, for billing. */
 import { TenantServiceService, type TenantUsage } from '@keelson/shared/api'
-import { listPages } from '../../client/index.ts'
+import { listEvery } from '../../client/index.ts'
 import { type Column, csv, renderTable, size } from '../../output/index.ts'
 import { defineVerb, optionalArgument, text, toggle } from '../../verb/index.ts'
 
@@ -31,9 +31,10 @@ export const usage = defineVerb({
   async run({ args: { name = '' }, flags, session }) {
     const client = await session.client()
     const request = { tenant: name, fromDay: flags.firstDay ?? '', toDay: flags.lastDay ?? '' }
-    const { items } = await listPages(
-      (pageSize, pageToken) =>
-        client.call(TenantServiceService.listTenantUsage, { ...request, pageSize, pageToken }),
+    const items = await listEvery(
+      client,
+      TenantServiceService.listTenantUsage,
+      request,
       ({ usage: rows }) => rows,
     )
 

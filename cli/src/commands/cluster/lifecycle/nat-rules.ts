@@ -1,7 +1,7 @@
 /** Keeps VMs behind NAT away from the etcd ports of a server that joins the control plane. */
-import { BridgeServiceService, ListBridgesRequest, type Node } from '@keelson/shared/api'
+import { BridgeServiceService, type Node } from '@keelson/shared/api'
 import { errorChain } from '@keelson/shared/errors'
-import { listPages } from '../../../client/index.ts'
+import { listEvery } from '../../../client/index.ts'
 import { cidrContains } from '../../../resource/index.ts'
 import { NAT_BRIDGE, protectSubnets } from '../../../servers/index.ts'
 import type { Session } from '../../../verb/index.ts'
@@ -21,12 +21,10 @@ export async function protectFromVms(
   if (ipv4Subnet === undefined) return
 
   const client = await session.client()
-  const { items: bridges } = await listPages(
-    (pageSize, pageToken) =>
-      client.call(
-        BridgeServiceService.listBridges,
-        ListBridgesRequest.fromPartial({ pageSize, pageToken }),
-      ),
+  const bridges = await listEvery(
+    client,
+    BridgeServiceService.listBridges,
+    {},
     (page) => page.bridges,
   )
 

@@ -1,9 +1,9 @@
 /** Fetches the hardware reports of all nodes that match a selector. */
-import { ListNodesRequest, type Node, NodeServiceService } from '@keelson/shared/api'
+import { type Node, NodeServiceService } from '@keelson/shared/api'
 import { hardwareInventoryCodec } from '@keelson/shared/codec'
 import { ifFound } from '@keelson/shared/errors'
 import type { HardwareSection } from '@keelson/shared/model'
-import { type Client, listPages } from '../../../client/index.ts'
+import { type Client, listEvery } from '../../../client/index.ts'
 
 /** Reports asked for at once. */
 const AT_ONCE = 16
@@ -19,12 +19,10 @@ export async function fetchHardwareReports(
   client: Client,
   labelSelector: string,
 ): Promise<readonly ReportedNode[]> {
-  const { items } = await listPages(
-    (pageSize, pageToken) =>
-      client.call(
-        NodeServiceService.listNodes,
-        ListNodesRequest.fromPartial({ labelSelector, pageSize, pageToken }),
-      ),
+  const items = await listEvery(
+    client,
+    NodeServiceService.listNodes,
+    { labelSelector },
     (page) => page.nodes,
   )
 
