@@ -3,9 +3,8 @@
  * context file.
  */
 import { hash } from 'node:crypto'
-import { resolve } from 'node:path'
 import { KeelsonError } from '@keelson/shared/errors'
-import { readText } from '../files/index.ts'
+import { readTextIn } from '../files/index.ts'
 import type { Terminal } from '../terminal/index.ts'
 import { type Context, type ContextFile, readContextFile } from './context-file.ts'
 
@@ -61,7 +60,7 @@ export async function resolveTarget(flags: ContextFlags, terminal: Terminal): Pr
     })
   }
 
-  const authorityPem = caPath ? await readNamed(caPath, terminal) : context?.authorityPem
+  const authorityPem = caPath ? await readTextIn(terminal.directory, caPath) : context?.authorityPem
   if (!authorityPem) {
     throw new KeelsonError(
       'INVALID_ARGUMENT',
@@ -104,7 +103,7 @@ export async function givenToken(
   flags: ContextFlags,
   terminal: Terminal,
 ): Promise<string | undefined> {
-  if (flags.tokenFile) return readNamed(flags.tokenFile, terminal)
+  if (flags.tokenFile) return readTextIn(terminal.directory, flags.tokenFile)
   return flags.token ?? terminal.env.KEELSON_TOKEN
 }
 
@@ -128,9 +127,4 @@ export function selectContext(file: ContextFile, wanted: string | undefined): Co
   throw new KeelsonError('INVALID_ARGUMENT', `${file.path} has no context "${name}"`, {
     details: [known ? `available contexts: ${known}` : 'the file defines no contexts'],
   })
-}
-
-/** Reads a file that a flag or variable names. */
-export async function readNamed(path: string, { directory }: Terminal): Promise<string> {
-  return readText(resolve(directory, path), path)
 }

@@ -3,10 +3,10 @@ import { existsSync } from 'node:fs'
 import { mkdir, realpath } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { errorChain, KeelsonError } from '@keelson/shared/errors'
-import { readText } from '../files/index.ts'
+import { readText, readTextIn } from '../files/index.ts'
 import type { Terminal } from '../terminal/index.ts'
 import { type Context, type ContextFile, contextPaths, readContextFile } from './context-file.ts'
-import { type ContextFlags, givenServers, readNamed, selectContext } from './resolve.ts'
+import { type ContextFlags, givenServers, selectContext } from './resolve.ts'
 
 /** A context that is in a file, or will be added to it. */
 export interface SessionContext extends Context {
@@ -39,7 +39,9 @@ export async function sessionContext(
   const servers = givenServers(flags, terminal)
   const existing = file && existingContext(file, flags.context, servers)
   const caPath = flags.ca ?? terminal.env.KEELSON_CA
-  const authorityPem = caPath ? await readNamed(caPath, terminal) : existing?.authorityPem
+  const authorityPem = caPath
+    ? await readTextIn(terminal.directory, caPath)
+    : existing?.authorityPem
   if (existing && authorityPem) return { ...existing, authorityPem, path }
 
   if (!servers || !authorityPem) {

@@ -253,3 +253,13 @@ export function required<T>(flag: Flag<T>): Flag<Exclude<T, undefined>> {
   // A required flag is never absent, so the verb never gets `undefined`.
   return { ...flag, required: true } as Flag<Exclude<T, undefined>>
 }
+
+/** Refuses the flags of another mode, which would otherwise be ignored silently. */
+export function refuseFlags(
+  flags: Readonly<Record<string, unknown>>,
+  names: readonly string[],
+  reason: string,
+): void {
+  const given = names.find((name) => [flags[name]].flat().some(Boolean))
+  if (given) throw usageError(`--${given.replace(/[A-Z]/g, '-$&').toLowerCase()} ${reason}`)
+}

@@ -3,7 +3,12 @@ import { BackupServiceService, CreateBackupResponse } from '@keelson/shared/api'
 import { localName, scopeOf } from '@keelson/shared/model'
 import { usageError } from '../../errors/index.ts'
 import { inTenant, tenantFlag } from '../../noun/index.ts'
-import { outcomeView, requireResponseField, rowView } from '../../resource/index.ts'
+import {
+  outcomeView,
+  requireResponseField,
+  rowView,
+  timestampedName,
+} from '../../resource/index.ts'
 import {
   defineVerb,
   labels,
@@ -44,7 +49,7 @@ export const create = defineVerb({
     const { dryRun, full, target = '', vm = '', volume = '' } = flags
     if ((vm === '') === (volume === '')) throw usageError('pass either --volume or --vm')
 
-    const name = args.name ?? defaultName(vm || volume, session.terminal.clock.now())
+    const name = args.name ?? timestampedName(vm || volume, session.terminal.clock.now())
     const tenant = scopeOf(inTenant(flags.tenant, name)) || undefined
     const client = await session.client()
     const request = {
@@ -73,9 +78,3 @@ export const create = defineVerb({
     await session.print(rowView(backupKind, backup, json))
   },
 })
-
-/** "web-20260105-020000", within the 63 characters of a name. */
-function defaultName(source: string, nowMs: number): string {
-  const time = new Date(nowMs).toISOString().slice(0, 19).replace(/[-:]/g, '').replace('T', '-')
-  return `${localName(source).slice(0, 47)}-${time}`
-}

@@ -7,12 +7,11 @@ import {
   type ContextFile,
   givenServers,
   givenToken,
-  readNamed,
   selectContext,
   writePrivately,
 } from '../../context/index.ts'
 import { usageError } from '../../errors/index.ts'
-import { readText } from '../../files/index.ts'
+import { readText, readTextIn } from '../../files/index.ts'
 import { deletionView, outcomeView } from '../../resource/index.ts'
 import { argument, defineVerb, mutationFlags, type Session, toggle } from '../../verb/index.ts'
 import { loadContexts, warnOfOverrides } from './read.ts'
@@ -112,7 +111,7 @@ async function newEntry({ contextFlags, terminal }: Session, name: string): Prom
   const caPath = contextFlags.ca ?? terminal.env.KEELSON_CA
   if (!servers || !caPath) throw usageError('specify --server and --ca')
 
-  const authority = await readNamed(caPath, terminal)
+  const authority = await readTextIn(terminal.directory, caPath)
   try {
     new X509Certificate(authority)
   } catch {

@@ -1,12 +1,13 @@
 /** `keelson node hardware show`: show a node's hardware report. */
 import { GetNodeHardwareResponse, NodeServiceService } from '@keelson/shared/api'
+import { SECTION_NAMES } from '@keelson/shared/model'
 import { usageError } from '../../errors/index.ts'
 import { printMetrics, toPeriodSeconds } from '../../noun/index.ts'
 import { describe } from '../../output/index.ts'
 import { requireResponseField } from '../../resource/index.ts'
 import { argument, choices, defineVerb, durationMs, text, toggle } from '../../verb/index.ts'
 import { printDeviations } from '../profile/deviations.ts'
-import { describeHardware, printDifferences, printTimeline, SECTIONS } from './hardware/index.ts'
+import { describeHardware, printDifferences, printTimeline } from './hardware/index.ts'
 
 const HOUR_MS = 3_600_000
 
@@ -20,7 +21,7 @@ export const hardware = defineVerb({
     'metrics are kept for a day, and selected ones for five weeks.',
   args: { name: argument('name of the node', 'node') },
   flags: {
-    section: choices(SECTIONS, 'only these sections; may be repeated'),
+    section: choices(SECTION_NAMES, 'only these sections; may be repeated'),
     diff: text(
       'node|@time|@profile',
       'show only differences from another node, from an earlier time (@yesterday, @7d, ' +

@@ -52,6 +52,7 @@ import {
 import {
   defineVerb,
   mutationFlags,
+  refuseFlags,
   restArguments,
   type Session,
   text,
@@ -208,16 +209,6 @@ export const add = defineVerb({
     })
   },
 })
-
-/** A flag of the other mode would otherwise be ignored silently. */
-function refuseFlags(
-  flags: Readonly<Record<string, unknown>>,
-  names: readonly string[],
-  reason: string,
-): void {
-  const given = names.find((name) => [flags[name]].flat().some(Boolean))
-  if (given) throw usageError(`--${given.replace(/[A-Z]/g, '-$&').toLowerCase()} ${reason}`)
-}
 
 function warnOfLostMember(
   { progress }: Session,

@@ -1,5 +1,6 @@
 /** `keelson talos hardware show`: show the hardware of a Talos node that has no agent. */
 import { hardwareInventoryCodec, hardwareInventoryToJson } from '@keelson/shared/codec'
+import { SECTION_NAMES } from '@keelson/shared/model'
 import { describe } from '../../output/index.ts'
 import {
   queryTalos,
@@ -8,7 +9,7 @@ import {
   talosInventory,
 } from '../../talos/index.ts'
 import { choices, defineVerb, text } from '../../verb/index.ts'
-import { describeHardware, SECTIONS } from '../node/hardware/index.ts'
+import { describeHardware } from '../node/hardware/index.ts'
 
 /** `talos hardware show`. */
 export const hardware = defineVerb({
@@ -23,7 +24,7 @@ export const hardware = defineVerb({
       complete: 'file',
     }),
     node: text('address', 'Talos node to query, unless the context has exactly one'),
-    section: choices(SECTIONS, 'only these sections; may be repeated'),
+    section: choices(SECTION_NAMES, 'only these sections; may be repeated'),
   },
   examples: [
     'talos hardware show --talosconfig talosconfig --node 10.0.0.5',

@@ -1,7 +1,12 @@
 /** `keelson vm-snapshot create`: take a snapshot of a VM's disks, firmware state and spec. */
 import { CreateVmSnapshotResponse, VmSnapshotServiceService } from '@keelson/shared/api'
-import { localName } from '@keelson/shared/model'
-import { outcomeView, requireResponseField, rowView, subjectOf } from '../../resource/index.ts'
+import {
+  outcomeView,
+  requireResponseField,
+  rowView,
+  subjectOf,
+  timestampedName,
+} from '../../resource/index.ts'
 import {
   argument,
   defineVerb,
@@ -36,7 +41,7 @@ export const create: Verb = defineVerb({
   async run({ args, flags: { dryRun, label, requestId, wait }, session }) {
     const client = await session.client()
     const { createVmSnapshot, getVmSnapshot } = VmSnapshotServiceService
-    const name = args.name ?? defaultName(args.vm, session.terminal.clock.now())
+    const name = args.name ?? timestampedName(args.vm, session.terminal.clock.now())
     const request = { name, virtualMachine: args.vm, labels: { ...label }, dryRun }
     const response = await client.callOnce(createVmSnapshot, request, requestId)
     const begun = requireResponseField(response.vmSnapshot, `VM snapshot "${name}"`)
@@ -56,9 +61,3 @@ export const create: Verb = defineVerb({
     await session.print(rowView(vmSnapshotKind, vmSnapshot, taken))
   },
 })
-
-/** "web-20260105-093000", within the 63 characters of a name. */
-function defaultName(vm: string, nowMs: number): string {
-  const time = new Date(nowMs).toISOString().slice(0, 19).replace(/[-:]/g, '').replace('T', '-')
-  return `${localName(vm).slice(0, 47)}-${time}`
-}

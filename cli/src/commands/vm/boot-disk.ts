@@ -4,12 +4,11 @@ import {
   type RescueVirtualMachineRequest,
   RescueVirtualMachineResponse,
   UnrescueVirtualMachineResponse,
-  type VirtualMachine,
   VirtualMachineServiceService,
 } from '@keelson/shared/api'
 import { withRequestId } from '../../client/index.ts'
 import { usageError } from '../../errors/index.ts'
-import { outcomeView, requireResponseField, rowView } from '../../resource/index.ts'
+import { outcomeView, rowView } from '../../resource/index.ts'
 import {
   type Arguments,
   argument,
@@ -28,8 +27,9 @@ import { importIfMissing } from '../image/catalog.ts'
 import { waitForOperation } from '../operation/index.ts'
 import { vmKind } from './kind.ts'
 import { graceFlags, graceSecondsOf } from './power.ts'
+import { readVm } from './read.ts'
 
-const { getVirtualMachine, reinstallVirtualMachine, rescueVirtualMachine, unrescueVirtualMachine } =
+const { reinstallVirtualMachine, rescueVirtualMachine, unrescueVirtualMachine } =
   VirtualMachineServiceService
 
 const NAME = { name: argument('name of the VM', 'vm') }
@@ -184,9 +184,4 @@ async function printWhenDone<Response extends RescueVirtualMachineResponse>(
 
   const virtualMachine = await readVm(session, name)
   await session.print(rowView(vmKind, virtualMachine, toJson({ ...response, virtualMachine })))
-}
-
-async function readVm(session: Session, name: string): Promise<VirtualMachine> {
-  const { virtualMachine } = await (await session.client()).call(getVirtualMachine, { name })
-  return requireResponseField(virtualMachine, `VM "${name}"`)
 }

@@ -1,7 +1,7 @@
 /** `keelson vm migrate`: migrate a VM to another node (live migration if it is running). */
 import { MoveVirtualMachineResponse, VirtualMachineServiceService } from '@keelson/shared/api'
 import { duration } from '../../output/index.ts'
-import { requireResponseField, rowView } from '../../resource/index.ts'
+import { rowView } from '../../resource/index.ts'
 import {
   argument,
   defineVerb,
@@ -14,6 +14,7 @@ import {
 import { waitForOperation } from '../operation/index.ts'
 import { placementView } from '../volume/index.ts'
 import { vmKind } from './kind.ts'
+import { readVm } from './read.ts'
 
 /** `vm migrate`. */
 export const move = defineVerb({
@@ -43,7 +44,7 @@ export const move = defineVerb({
   async run({ args: { name }, flags, session }) {
     const { allowRestart, dryRun, to = '' } = flags
     const client = await session.client()
-    const { getVirtualMachine, moveVirtualMachine } = VirtualMachineServiceService
+    const { moveVirtualMachine } = VirtualMachineServiceService
     const request = {
       name,
       toNode: to,
@@ -70,8 +71,7 @@ export const move = defineVerb({
       session.progress.note(`vm/${name} ${message} in ${duration(tookMs)}`)
     }
 
-    const after = await client.call(getVirtualMachine, { name })
-    const virtualMachine = requireResponseField(after.virtualMachine, `VM "${name}"`)
+    const virtualMachine = await readVm(session, name)
     const moved = MoveVirtualMachineResponse.toJSON({ ...response, virtualMachine })
     await session.print(rowView(vmKind, virtualMachine, moved))
   },

@@ -30,6 +30,7 @@ import {
   waitFlags,
 } from '../../verb/index.ts'
 import { holdOf, vmKind, vmPhase } from './kind.ts'
+import { readVm } from './read.ts'
 import {
   conditionMessage,
   isRunning,
@@ -39,8 +40,7 @@ import {
   waitForStopped,
 } from './wait.ts'
 
-const { getVirtualMachine, powerVirtualMachine, updateVirtualMachine } =
-  VirtualMachineServiceService
+const { powerVirtualMachine, updateVirtualMachine } = VirtualMachineServiceService
 
 const NAMES = { name: optionalArguments('one or more VM names', 'vm') }
 
@@ -163,7 +163,7 @@ async function changePower(
 
   async function begin(name: string): Promise<View | (() => Promise<View>)> {
     // A VM that is named twice, perhaps once with its tenant, must not restart twice.
-    const before = await read(session, name)
+    const before = await readVm(session, name)
     const accepted = requested.get(before.meta?.uid) ?? (await transition.request(before, name))
     requested.set(before.meta?.uid, accepted)
 
@@ -250,11 +250,6 @@ function isByHand(vm: VirtualMachine): boolean {
     : holdOf(vm) !== undefined
 
   return vm.spec?.runPolicy === RunPolicy.RUN_POLICY_MANUAL && isLibvirt
-}
-
-async function read(session: Session, name: string): Promise<VirtualMachine> {
-  const { virtualMachine } = await (await session.client()).call(getVirtualMachine, { name })
-  return requireResponseField(virtualMachine, `VM "${name}"`)
 }
 
 async function power(

@@ -1,8 +1,6 @@
 /** `keelson vm ssh`: run the user's ssh through the API. */
-import { VirtualMachineServiceService } from '@keelson/shared/api'
 import { type ExitCode, usageError } from '../../errors/index.ts'
 import { inTenant, tenantFlag } from '../../noun/index.ts'
-import { requireResponseField } from '../../resource/index.ts'
 import {
   argument,
   defineVerb,
@@ -11,6 +9,7 @@ import {
   text,
   toggle,
 } from '../../verb/index.ts'
+import { readVm } from './read.ts'
 import { CONNECT_MS, relayStdio } from './ssh-stdio.ts'
 import { waitForStart } from './wait.ts'
 
@@ -41,9 +40,7 @@ export const ssh = defineVerb({
     await waitForStart({ ...session, givenTimeoutMs: session.givenTimeoutMs ?? CONNECT_MS }, name)
     if (stdio) return relayStdio(session, name)
 
-    const client = await session.client()
-    const response = await client.call(VirtualMachineServiceService.getVirtualMachine, { name })
-    const { meta, spec, status } = requireResponseField(response.virtualMachine, `VM "${name}"`)
+    const { meta, spec, status } = await readVm(session, name)
     const cloudInit = (status?.rescue ?? spec)?.cloudInit
     const user = at > 0 ? args.name.slice(0, at) : cloudInit?.loginUser
 

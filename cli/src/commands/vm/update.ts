@@ -37,6 +37,7 @@ import {
 import { descriptionFlags, withDescription } from './description.ts'
 import { hardwareFlags, withHardwareChanges } from './hardware-flags.ts'
 import { vmKind } from './kind.ts'
+import { readVm } from './read.ts'
 import { readSpec } from './spec-file.ts'
 import { waitForChange } from './wait.ts'
 
@@ -95,7 +96,7 @@ export const update = defineVerb({
   ],
   async run({ args: { name }, flags, session }) {
     const client = await session.client()
-    const { getVirtualMachine, updateVirtualMachine } = VirtualMachineServiceService
+    const { updateVirtualMachine } = VirtualMachineServiceService
     const runPolicy = flags.runPolicy && RUN_POLICIES[flags.runPolicy]
     const { cpu, cpuModel, description, displayName, file, guestOs, memory } = flags
     const lists = [
@@ -121,11 +122,7 @@ export const update = defineVerb({
       ...(runPolicy !== undefined && { runPolicy }),
     })
 
-    const get = async () =>
-      requireResponseField(
-        (await client.call(getVirtualMachine, { name })).virtualMachine,
-        `VM "${name}"`,
-      )
+    const get = () => readVm(session, name)
 
     const send = (expectedResourceVersion: bigint) =>
       client.call(updateVirtualMachine, { ...request, expectedResourceVersion })

@@ -9,6 +9,7 @@ import {
   SectionStatus,
   sectionStatusToJSON,
 } from '@keelson/shared/api'
+import { SECTION_NAMES } from '@keelson/shared/model'
 import { age, type Description, enumLabel } from '../../../output/index.ts'
 import { describeCpu, describeNuma } from './cpu.ts'
 import { describeDisks } from './disks.ts'
@@ -17,20 +18,6 @@ import { describeMemory } from './memory.ts'
 import { describeNics } from './nics.ts'
 import { describePci } from './pci.ts'
 import { describeOs, describeSystem } from './system.ts'
-
-/** Names of the sections, in the order they are shown. */
-export const SECTIONS = [
-  'system',
-  'cpu',
-  'numa',
-  'memory',
-  'disks',
-  'nics',
-  'pci',
-  'os',
-  'bmc',
-  'health',
-] as const
 
 const TITLES: Readonly<Record<string, string>> = {
   system: 'System',
@@ -60,7 +47,7 @@ export function describeHardware(
   style: HardwareStyle,
 ): void {
   const position = (section: HardwareSection) =>
-    (SECTIONS as readonly string[]).indexOf(section.meta?.name ?? '')
+    (SECTION_NAMES as readonly string[]).indexOf(section.meta?.name ?? '')
 
   for (const section of [...report.sections].sort((a, b) => position(a) - position(b))) {
     to.section(titleOf(section, style.nowMs), (inner) => {

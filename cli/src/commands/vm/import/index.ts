@@ -1,6 +1,6 @@
 /** `keelson vm import`: creates VMs from an OVA, or from a Proxmox or libvirt server. */
 import { usageError } from '../../../errors/index.ts'
-import { defineVerb, optionalArgument } from '../../../verb/index.ts'
+import { defineVerb, optionalArgument, refuseFlags } from '../../../verb/index.ts'
 import { type ImportFlags, importFlags } from './spec.ts'
 
 type FlagNames = readonly (keyof ImportFlags)[]
@@ -57,8 +57,3 @@ export const importVms = defineVerb({
     await runImport(session, name!, flags)
   },
 })
-
-function refuseFlags(flags: ImportFlags, names: FlagNames, problem: string): void {
-  const given = names.find((name) => [flags[name]].flat().some(Boolean))
-  if (given) throw usageError(`--${given.replace(/[A-Z]/g, '-$&').toLowerCase()} ${problem}`)
-}

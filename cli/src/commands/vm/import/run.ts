@@ -23,6 +23,7 @@ import { verifiedSha256 } from '../../image/upload.ts'
 import { waitForOperation } from '../../operation/index.ts'
 import { placementView } from '../../volume/index.ts'
 import { vmKind } from '../kind.ts'
+import { readVm } from '../read.ts'
 import { UNBOOTABLE_HINT } from './boot-check.ts'
 import { type Ova, readOva } from './ova.ts'
 import { checkOvaBoot } from './ova-boot.ts'
@@ -36,7 +37,7 @@ import {
   stageImage,
 } from './staging.ts'
 
-const { createVirtualMachine, getVirtualMachine } = VirtualMachineServiceService
+const { createVirtualMachine } = VirtualMachineServiceService
 
 interface Import {
   readonly session: Session
@@ -167,13 +168,8 @@ async function createVm(
   })
 }
 
-async function getVm({ session, vm }: Import): Promise<VirtualMachine> {
-  const client = await session.client()
-  const name = qualifiedName(vm.tenant, vm.name)
-  return requireResponseField(
-    (await client.call(getVirtualMachine, { name })).virtualMachine,
-    `VM "${name}"`,
-  )
+function getVm({ session, vm }: Import): Promise<VirtualMachine> {
+  return readVm(session, qualifiedName(vm.tenant, vm.name))
 }
 
 async function planImages({ flags, ova, session, vm }: Import): Promise<DiskImages> {
