@@ -13,6 +13,7 @@ import { type FileHandle, open, rename, rm } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { crc32 } from 'node:zlib'
 import { KeelsonError, NEWER_RECORDS } from '@keelson/shared/errors'
+import { syncDirectory } from '@keelson/shared/exec'
 import type { Clock } from '@keelson/shared/runtime'
 import {
   ITEM_OVERHEAD_BYTES,
@@ -358,13 +359,4 @@ function checksum({ key, value, modRevision }: KeyValue): string {
 
 function damagedLine(path: string, line: number, problem: string): KeelsonError {
   return new KeelsonError('DATA_LOSS', `${path} is damaged: line ${line} ${problem}`)
-}
-
-async function syncDirectory(directory: string): Promise<void> {
-  const handle = await open(directory, 'r')
-  try {
-    await handle.sync()
-  } finally {
-    await handle.close()
-  }
 }

@@ -1,7 +1,7 @@
 /** Builds the placement report for a volume. */
 import { formatSize, type PlacementReport } from '@keelson/shared/model'
 import type { Fleet, VolumeRequest } from '../fleet/index.ts'
-import { type CompiledVolume, volumeContradictions } from '../rules/index.ts'
+import { type CompiledVolume, domainLabelOf, volumeContradictions } from '../rules/index.ts'
 import type { PlaceOptions } from '../types.ts'
 import { type FleetView, growthToProvision } from '../view/index.ts'
 import { type CandidateEvaluator, createPoolEvaluator } from './evaluate.ts'
@@ -120,15 +120,7 @@ function labelOf(view: FleetView, domains: Int32Array): string {
   // One array groups the nodes by DRBD version instead of by a label.
   if (domains === view.modules()) return 'DRBD, whose versions 8 and 9 do not mix'
 
-  const labels = new Set(view.fleet.nodes.flatMap((node) => Object.keys(node.labels)))
-  for (const label of labels) {
-    // Each label has two arrays: with and without a shared domain for unlabeled nodes.
-    if (view.domains(label, true) === domains || view.domains(label, false) === domains) {
-      return label
-    }
-  }
-
-  return 'the label'
+  return domainLabelOf(view, domains) ?? 'the label'
 }
 
 /** Describes the replica spread that enforced guarantees require, a possible cause of rejection. */

@@ -171,15 +171,18 @@ function labelOf(view: FleetView, domains: Int32Array): string {
   const drbdVersionOfNode = view.modules()
   if (domains === drbdVersionOfNode) return 'version of DRBD'
 
-  const allLabels = new Set(view.fleet.nodes.flatMap(({ labels }) => Object.keys(labels)))
-  for (const label of allLabels) {
-    // A label has two arrays: with (true) and without (false) a common domain for unlabelled nodes.
-    if (view.domains(label, true) === domains || view.domains(label, false) === domains) {
-      return shortLabel(label)
-    }
-  }
+  const label = domainLabelOf(view, domains)
+  return label === undefined ? 'domain' : shortLabel(label)
+}
 
-  return 'domain'
+/** The label for which the view returns this very array of domains; undefined if there is none. */
+export function domainLabelOf(view: FleetView, domains: Int32Array): string | undefined {
+  const allLabels = new Set(view.fleet.nodes.flatMap(({ labels }) => Object.keys(labels)))
+
+  // A label has two arrays: with (true) and without (false) a common domain for unlabelled nodes.
+  return [...allLabels].find(
+    (label) => view.domains(label, true) === domains || view.domains(label, false) === domains,
+  )
 }
 
 /**

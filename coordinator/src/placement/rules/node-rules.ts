@@ -2,6 +2,7 @@
 import {
   BLOCKED,
   CONFORMANT,
+  formatTaint,
   isOutsideUpgradeWindow,
   type PlacementRules,
   parseSelector,
@@ -146,10 +147,6 @@ function isTolerated(taint: Taint, tolerations: readonly Toleration[]): boolean 
       (value === undefined || value === taint.value) &&
       (effect === undefined || effect === taint.effect),
   )
-}
-
-function formatTaint({ effect, key, value }: Taint): string {
-  return `${key}${value === '' ? '' : `=${value}`}:${effect}`
 }
 
 /** Lists at most `limit` names: "a, b, c and 7 more". */

@@ -4,7 +4,6 @@
  * Existing volumes stay marked as partly restored until a rollback returns them to a snapshot.
  */
 
-import { KeelsonError } from '@keelson/shared/errors'
 import { contentUidOf, isRestoring, RESTORING, type Volume } from '@keelson/shared/model'
 import {
   type Claim,
@@ -18,6 +17,7 @@ import type { CommandOf, Decision } from '../../common/command.ts'
 import { includeDecision } from '../../common/compose.ts'
 import { isOnline } from '../../common/lookup.ts'
 import { withoutPartialRestore, withPartialRestore } from '../../common/partial-restore.ts'
+import { refusalOf } from '../../common/refuse.ts'
 import { readsAsZeros } from '../../common/zeroing.ts'
 import { withStatus } from '../../storage/replica/status.ts'
 import { isUsedOn } from '../../storage/replica/unreachable-node.ts'
@@ -192,11 +192,13 @@ function startWrite(
   }
 
   const attach = { stamp, volume: name, node, sharedMs: 0, force: false }
-  const refusal = refusalOf(draft, (trial) =>
-    decideAttachVolume(overwrites ? withVmAtRest(trial, overwrites) : trial, {
-      type: 'AttachVolume',
-      ...attach,
-    }),
+  const refusal = refusalOf(() =>
+    includeDecision(draft, (trial) =>
+      decideAttachVolume(overwrites ? withVmAtRest(trial, overwrites) : trial, {
+        type: 'AttachVolume',
+        ...attach,
+      }),
+    ),
   )
   if (refusal) return refusal
   if (overwrites) markOverwritten(draft, name, overwrites)
@@ -221,16 +223,6 @@ function startWrite(
 function markOverwritten(draft: Draft, volume: string, vm: string): void {
   const snapshot = draft.get('virtualMachine', vm)?.status.rollback?.snapshot ?? ''
   putVolume(draft, withPartialRestore(draft.get('volume', volume)!, snapshot, draft.stamp.now))
-}
-
-function refusalOf(draft: Draft, decide: (state: StateView) => Decision): string | undefined {
-  try {
-    includeDecision(draft, decide)
-    return undefined
-  } catch (error) {
-    if (error instanceof KeelsonError) return error.message
-    throw error
-  }
 }
 
 /** Returns whether the writing nodes have closed all volumes. */

@@ -34,6 +34,7 @@ import {
 } from '../../common/rules.ts'
 import { refuseImageCacheName } from '../../storage/image-copy/index.ts'
 import { admitVolumeSpec } from '../../storage/replica/admit.ts'
+import { volumeOf } from '../../storage/volume/writers.ts'
 import { checkCloudInit } from '../cloud-init/index.ts'
 import { checkDescription } from './description.ts'
 import { checkImportedHardware } from './imported-hardware.ts'
@@ -213,10 +214,6 @@ function admitDisks(
   }
 
   return admitted
-}
-
-function volumeOf({ source }: VirtualMachineDisk): string {
-  return source.type === 'Volume' ? source.volume : source.newVolume.name
 }
 
 /** Validates and normalizes one disk. A new volume without a name is named "VM-DISK". */
