@@ -36,7 +36,7 @@ export type {
   RouterInterfaceSpec,
   RouterSpec,
 } from './router.ts'
-export type { GroupRuleSpec, GroupSpec } from './security-group.ts'
+export type { GroupRuleSpec } from './security-group.ts'
 export {
   addressBitsFor,
   type InterfaceSpec,

@@ -31,7 +31,5 @@ const spec = v.object({
 /** The item "securityGroup". */
 export const securityGroup = { noun: 'security group', spec, status: v.object({}) } as const
 
-/** A security group on a node. */
-export type GroupSpec = Infer<typeof spec>
 /** Traffic that a security group allows. */
 export type GroupRuleSpec = Infer<typeof rule>

@@ -1,5 +1,5 @@
 /** Keelson's engine as a contender. */
-import { fillIdentical, placeBatch } from '../../../coordinator/src/placement/batch/index.ts'
+import { fillWithBound, placeBatch } from '../../../coordinator/src/placement/batch/index.ts'
 import {
   applyChoice,
   type Chooser,
@@ -32,10 +32,10 @@ function fill(cluster: GanetiCluster, wanted: Request): Pair[] {
   // An instance stays in one group, so groups are filled one after the other.
   return masks.of(wanted).flatMap((tier) =>
     tier.flatMap((mask) =>
-      fillIdentical(loaded.fleet, requestOf(wanted, mask, 'keelson-new', SEED), {
+      fillWithBound(loaded.fleet, requestOf(wanted, mask, 'keelson-new', SEED), {
         seed: SEED,
         effort: EFFORT,
-      }).map((choice) => pairOf(loaded.nodes, choice)),
+      }).choices.map((choice) => pairOf(loaded.nodes, choice)),
     ),
   )
 }

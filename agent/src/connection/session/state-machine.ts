@@ -15,12 +15,13 @@ export type ConnectionState = 'Void' | 'Backoff' | 'Connecting' | 'Active' | 'Cl
 /** What is to be done now. A `Disconnect` is answered with `failed`, like any other end. */
 export type ConnectionAction = 'Connect' | 'Disconnect' | 'Heartbeat'
 
+/** Wait after an answer that another try soon will not change. */
+const SLOW_RETRY_MS = 30_000
+
 /** Limits of the state machine. */
 export interface ConnectionLimits {
   /** Waits between tries. Default 200 ms to 5 s. */
   readonly backoff?: BackoffOptions
-  /** Wait after an answer that another try soon will not change. Default 30 s. */
-  readonly slowRetryMs?: number
   /**
    * From the start of an attempt to the coordinator's Welcome. Default 2 min: thousands of nodes
    * may be queued ahead, and the transport detects a hung coordinator.
@@ -75,7 +76,6 @@ export function createConnectionStateMachine(
   limits: ConnectionLimits = {},
 ): ConnectionStateMachine {
   const backoff = limits.backoff ?? { initialMs: 200, maximumMs: 5_000 }
-  const slowRetryMs = limits.slowRetryMs ?? 30_000
   const connectTimeoutMs = limits.connectTimeoutMs ?? 120_000
   let state: ConnectionState = 'Void'
   let wakeAt: number | undefined
@@ -114,7 +114,7 @@ export function createConnectionStateMachine(
       contestsLost = code === 'ABORTED' ? (stoodMs < CONTEST_MS ? contestsLost : 0) + 1 : 0
       if (contestsLost >= CONTESTS_LOST) return enter('Closed', now, undefined)
 
-      const slow = { initialMs: slowRetryMs, maximumMs: slowRetryMs }
+      const slow = { initialMs: SLOW_RETRY_MS, maximumMs: SLOW_RETRY_MS }
       const delayMs = backoffMs(failures, LASTING.has(code) ? slow : backoff, rng as Rng)
       enter('Backoff', now, now + delayMs)
     },

@@ -10,13 +10,13 @@ import {
   randomPair,
   randomRequest,
 } from './fixture.ts'
-import { countInBlocks, fillIdentical, fillWithBound, toPairProblem } from './index.ts'
+import { countInBlocks, fillWithBound, toPairProblem } from './index.ts'
 
 const SEEDS = Array.from({ length: 60 }, (_, seed) => seed)
 
 function rulesOf(fleet: Fleet, request: VmRequest, limit?: number): string[] {
   const options = limit === undefined ? { seed: 1 } : { seed: 1, limit }
-  const choices = fillIdentical(fleet, request, options)
+  const choices = fillWithBound(fleet, request, options).choices
   return brokenRules(
     fleet,
     choices.map((choice) => ({ request, choice })),
@@ -47,7 +47,7 @@ for (const [kind, draw] of [
       const request = draw(chance, fleet, 'new')
       expect(rulesOf(fleet, request), `seed ${seed}`).toEqual([])
 
-      const { length } = fillIdentical(fleet, request, { seed })
+      const { length } = fillWithBound(fleet, request, { seed }).choices
       expect(length, `seed ${seed}`).toBeGreaterThanOrEqual(oneByOne(fleet, request))
     }
   })
@@ -77,9 +77,9 @@ test('filling a cluster with identical VMs stops at the requested number and vio
     const chance = createTestRandom(seed)
     const fleet = randomFleet(chance, 6, 10)
     const request = randomRequest(chance, fleet, 'new')
-    const all = fillIdentical(fleet, request, { seed }).length
+    const all = fillWithBound(fleet, request, { seed }).choices.length
     const limit = chance.below(4)
-    const some = fillIdentical(fleet, request, { seed, limit })
+    const some = fillWithBound(fleet, request, { seed, limit }).choices
     expect(some.length, `seed ${seed}`).toBe(Math.min(all, limit))
     expect(rulesOf(fleet, request, limit), `seed ${seed}`).toEqual([])
   }
@@ -95,7 +95,7 @@ test('VMs run only on the requested nodes, while their failover nodes may be els
       : randomRequest(chance, fleet, 'new')
 
     const within = Uint8Array.from(fleet.nodes, (_, row) => row % 2)
-    for (const { node, failoverNode } of fillIdentical(fleet, request, { seed, within })) {
+    for (const { node, failoverNode } of fillWithBound(fleet, request, { seed, within }).choices) {
       expect(within[node], `seed ${seed}`).toBe(1)
       if (within[failoverNode] === 0) elsewhere++
     }
@@ -110,8 +110,8 @@ test('filling a cluster twice with the same seed gives the same placements, and 
     const fleet = randomFleet(chance, 8, 12)
     const request = randomRequest(chance, fleet, 'new')
     const before = JSON.stringify([...fleet.vms.values(), ...fleet.poolProvisioned])
-    const first = fillIdentical(fleet, request, { seed })
-    expect(fillIdentical(fleet, request, { seed }), `seed ${seed}`).toEqual(first)
+    const first = fillWithBound(fleet, request, { seed }).choices
+    expect(fillWithBound(fleet, request, { seed }).choices, `seed ${seed}`).toEqual(first)
     expect(JSON.stringify([...fleet.vms.values(), ...fleet.poolProvisioned])).toBe(before)
   }
 })
@@ -120,8 +120,8 @@ test('filling a cluster with VMs that use no resources is rejected unless their 
   const fleet = randomFleet(createTestRandom(1), 6, 10)
   const request = { ...randomRequest(createTestRandom(1), fleet, 'new'), amounts: [], volumes: [] }
   const free: VmRequest = { ...request, nodes: undefined, failoverMode: 'None' }
-  expect(() => fillIdentical(fleet, free, { seed: 1 })).toThrow('need a limit')
-  expect(fillIdentical(fleet, free, { seed: 1, limit: 3 })).toHaveLength(3)
+  expect(() => fillWithBound(fleet, free, { seed: 1 }).choices).toThrow('need a limit')
+  expect(fillWithBound(fleet, free, { seed: 1, limit: 3 }).choices).toHaveLength(3)
 })
 
 test('the solver for node pairs accepts only VMs whose guest, replicas and failover capacity occupy exactly two nodes', () => {

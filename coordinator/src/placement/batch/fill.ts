@@ -40,20 +40,9 @@ const MAX_WORK = 1e5
 const MAX_ATTEMPTS = 1000
 
 /**
- * Places as many copies of a request as the search can fit, up to the limit. Applied in order, each
- * choice satisfies the rules. Existing workloads do not move, and the fleet is not modified.
- */
-export function fillIdentical(
-  fleet: Fleet,
-  request: VmRequest,
-  options: FillOptions,
-): readonly PlacementChoice[] {
-  return fillWithBound(fleet, request, options).choices
-}
-
-/**
  * Places as many copies of a VM request as fit, up to `options.limit`, and also returns an upper
- * bound on their number if one was computed.
+ * bound on their number if one was computed. Applied in order, each choice satisfies the rules.
+ * Existing workloads do not move, and the fleet is not modified.
  *
  * There are two methods. One-by-one placement is preferred if it reaches the limit, because it
  * leaves capacity for other VMs. The pair search packs more densely, but applies only to VMs that

@@ -30,7 +30,6 @@ it("a node's failover reserve equals its largest load from any one failure domai
         expect(reserve.byNode[node]).toBe(Math.max(...sums))
         expect(sums.map((_, domain) => reserve.inbound(node, domain))).toEqual(sums)
         expect([...reserve.toNode(node).values()].every((sum) => sum > 0)).toBe(true)
-        expect(sums.map((_, domain) => reserve.fromDomain(domain).get(node) ?? 0)).toEqual(sums)
       }
 
       expect([...reserve.clone().byNode]).toEqual([...reserve.byNode])

@@ -11,8 +11,6 @@ export interface FailoverReserve {
   readonly byNode: Float64Array
   /** The failover load on `node` if `domain` is lost. */
   inbound(node: number, domain: number): number
-  /** The failover load if `domain` is lost, by node row. */
-  fromDomain(domain: number): ReadonlyMap<number, number>
   /** The failover load on `node`, by lost domain. */
   toNode(node: number): ReadonlyMap<number, number>
   /** Adds `amount`, which may be negative, for VMs of `domain` that fail over to `node`. */
@@ -48,7 +46,6 @@ function reserveOf(reserve: Float64Array, loadsByDomain: Sums, loadsByNode: Sums
   return {
     byNode: reserve,
     inbound: (node, domain) => loadsByDomain.get(domain)?.get(node) ?? 0,
-    fromDomain: (domain) => loadsByDomain.get(domain) ?? NO_LOAD,
     toNode: (node) => loadsByNode.get(node) ?? NO_LOAD,
     add(node, domain, amount) {
       const before = loadsByDomain.get(domain)?.get(node) ?? 0

@@ -5,7 +5,6 @@
 export { applyMove, type PlannedMove } from './moves.ts'
 export * from './objective.ts'
 export {
-  type PlanCheckpoint,
   planRebalance,
   type RebalanceOptions,
   type RebalancePlan,

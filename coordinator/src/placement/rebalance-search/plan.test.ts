@@ -136,7 +136,10 @@ describe.each(SHAPES)('a rebalance plan for $nodes nodes, seed $seed', (shape) =
     })
 
     expect(plan.after.score).toBeCloseTo(ganetiScore(end), 9)
-    expect(plan.trajectory.at(-1)?.score).toBeCloseTo(plan.after.score, 9)
+
+    // The plan ends at its best score.
+    const scores = plan.moves.map(({ after }) => after.reduce((sum, part) => sum + part, 0))
+    expect(Math.min(...scores)).toBeCloseTo(plan.after.score, 9)
   })
   test('reports the number of bytes that its moves copy', () => {
     const copied = plan.moves.reduce((sum, move) => sum + move.copiedBytes, 0)

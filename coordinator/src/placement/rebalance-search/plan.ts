@@ -52,23 +52,12 @@ export interface ScoreBreakdown {
   readonly terms: readonly number[]
 }
 
-/** A point in a plan at which the score is better than at every earlier point. */
-export interface PlanCheckpoint {
-  /** Moves until then. */
-  readonly moves: number
-  /** Bytes of volumes copied until then. */
-  readonly copiedBytes: number
-  readonly score: number
-}
-
 export interface RebalancePlan {
   readonly moves: readonly PlannedMove[]
   /** Bytes of volumes. */
   readonly copiedBytes: number
   readonly before: ScoreBreakdown
   readonly after: ScoreBreakdown
-  /** Good points at which to stop early. Between them, a half-done swap can worsen the score. */
-  readonly trajectory: readonly PlanCheckpoint[]
   /** The number of placements that were evaluated. */
   readonly evaluations: number
 }
@@ -106,30 +95,8 @@ export function planRebalance(
     copiedBytes: steps.reduce((sum, step) => sum + step.copiedBytes, 0),
     before,
     after: breakdownOf(steps.at(-1)?.parts ?? before.terms),
-    trajectory: checkpointsOf(steps, before.score),
     evaluations: context.searchState.probes(),
   }
-}
-
-/** The points in a plan at which the score reaches a new low, with the moves and bytes so far. */
-function checkpointsOf(
-  steps: readonly RebalanceStep[],
-  initialScore: number,
-): readonly PlanCheckpoint[] {
-  const checkpoints: PlanCheckpoint[] = []
-  let bestScore = initialScore
-  let copiedBytes = 0
-  let moves = 0
-  for (const step of steps) {
-    copiedBytes += step.copiedBytes
-    moves += step.moves
-    if (step.score >= bestScore) continue
-
-    bestScore = step.score
-    checkpoints.push({ moves, copiedBytes, score: bestScore })
-  }
-
-  return checkpoints
 }
 
 function breakdownOf(terms: readonly number[]): ScoreBreakdown {

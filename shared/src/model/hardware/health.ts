@@ -15,11 +15,6 @@ export function isFailing({ verdict }: Pick<PartHealth, 'verdict'>): boolean {
   return verdict === 'FAILING' || verdict === 'FAILED'
 }
 
-/** Whether a component has a problem. Unknown health does not count. */
-export function hasHealthProblem({ verdict }: PartHealth): boolean {
-  return verdict === 'WARN' || verdict === 'FAILING' || verdict === 'FAILED'
-}
-
 /** "FAILING (its media errors grew within a day)". */
 export function describeHealth({ verdict, reasons }: PartHealth): string {
   const why = reasons.map(({ message }) => message).join('; ')

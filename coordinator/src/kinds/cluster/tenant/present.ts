@@ -26,9 +26,7 @@ import { shownAmounts } from './quota-names.ts'
 export const NO_AMOUNTS: TenantResources = { classStorageBytes: {}, devices: {}, extended: {} }
 
 /** A tenant's status as it is stored, with placeholders for the derived fields. */
-export function withoutUsageTotals(
-  storedFields: Pick<TenantStatus, 'heldBack' | 'kubernetesGrant'> = {},
-): TenantStatus {
+export function withoutUsageTotals(): TenantStatus {
   return {
     phase: 'Active',
     conditions: [],
@@ -39,7 +37,6 @@ export function withoutUsageTotals(
     usedInTree: NO_AMOUNTS,
     reservedForChildren: NO_AMOUNTS,
     available: NO_AMOUNTS,
-    ...storedFields,
   }
 }
 
