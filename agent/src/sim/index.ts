@@ -1,6 +1,4 @@
 /** Simulated nodes: the real agent on fake storage and hardware. */
-export * from './control.ts'
-export * from './disk-file.ts'
 export * from './hardware.ts'
 export * from './node.ts'
 export * from './options.ts'

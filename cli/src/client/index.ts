@@ -2,7 +2,7 @@
  * The CLI's coordinator client: calls, streams that survive a restart, and waiting for resources.
  */
 
-export { type Follow, follow, followWatch, listPages, type Page } from '@keelson/shared/client'
+export { follow, followWatch, listPages } from '@keelson/shared/client'
 export * from './client.ts'
 export { listEvery } from './list.ts'
 export { withRequestId } from './request-id.ts'

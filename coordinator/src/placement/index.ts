@@ -6,12 +6,7 @@
 export * from './explain/index.ts'
 export * from './explanation.ts'
 export * from './failover-nodes.ts'
-export {
-  assignFailoverNodes,
-  breachesOfChoice,
-  type GuaranteeBreach,
-  verifyLoss,
-} from './guarantee/index.ts'
+export { verifyLoss } from './guarantee/index.ts'
 export {
   findVolumePlaces,
   placeVm,
@@ -30,18 +25,12 @@ export {
   rescheduleVmOn,
 } from './reschedule.ts'
 export {
-  type AffinitySubject,
-  affinitySubjectId,
-  type CompiledVm,
-  type CompiledVolume,
   commonModel,
   compileVm,
-  compileVolume,
   copyReserveBytes,
   EMULATION_LABEL,
   type NodeCpuInfo,
   nodeCpuInfo,
-  type PlacedAffinitySubject,
   reachingNodes,
   SHARED_SWITCH,
   SWITCH_LABEL,
@@ -70,7 +59,7 @@ export {
   provisionableBytes,
   reservationFor,
 } from './view/index.ts'
-export { type BrokenRule, brokenTenantRule, brokenVolumeRules } from './volume-compliance.ts'
+export { brokenTenantRule, brokenVolumeRules } from './volume-compliance.ts'
 export * from './warnings.ts'
 export {
   buildClusterModel,

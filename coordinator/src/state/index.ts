@@ -14,13 +14,8 @@ export * from './events.ts'
 export * from './fair-share.ts'
 export * from './held-compute.ts'
 export * from './invariants.ts'
-export type { Change, Journal } from './journal.ts'
-export {
-  type NetworkAllocations,
-  type NetworkIndex,
-  type Port,
-  tunnelAddressOf,
-} from './network-index.ts'
+export type { Change } from './journal.ts'
+export { type NetworkAllocations, type Port, tunnelAddressOf } from './network-index.ts'
 export type { NodeIndex, PoolCandidate } from './node-index.ts'
 export * from './oidc.ts'
 export * from './quorum.ts'
@@ -39,8 +34,6 @@ export {
   ownResourceUsage,
   quotaUsedByRecord,
   type RecordUsage,
-  type TenantAccount,
-  type TenantIndex,
   totalOwnUsage,
   unusedNamespaceGrant,
 } from './tenant-index.ts'

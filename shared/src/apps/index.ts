@@ -4,15 +4,10 @@
  */
 export * from './annotations.ts'
 export * from './app.ts'
-export { type CrdValidator, createCrdValidator, type Definition } from './crd-validation.ts'
+export { createCrdValidator, type Definition } from './crd-validation.ts'
 export { isMap, type Scope } from './expressions.ts'
 export { deepMergeMaps } from './functions.ts'
 export * from './quantity.ts'
 export { type AppSchema, findIgnoredFields, unknownFields } from './schema.ts'
 export { createTemplates, type RenderTemplate } from './template.ts'
-export {
-  type ParsedYamlFile,
-  parseYamlFile,
-  type YamlDiagnostic,
-  type YamlPath,
-} from './yaml-diagnostics.ts'
+export { parseYamlFile, type YamlDiagnostic, type YamlPath } from './yaml-diagnostics.ts'

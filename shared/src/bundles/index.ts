@@ -3,7 +3,7 @@
  * components, compares them with a cluster and renders them for Flux. The format is in
  * docs/how-to/kubernetes/bundles.md.
  */
-export { type Bundle, type Component, loadBundle, type Setting } from './bundle.ts'
+export { type Bundle, type Component, loadBundle } from './bundle.ts'
 export * from './flux.ts'
 export * from './plan.ts'
 export { findPodProblem } from './pod-problems.ts'

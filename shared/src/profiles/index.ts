@@ -10,7 +10,6 @@ export {
 } from './check.ts'
 export { type Deviation, hasRole } from './compare.ts'
 export {
-  type FindProfile,
   findProfileDeviations,
   matchingProfiles,
   profileMismatchReasons,

@@ -1,5 +1,4 @@
 /** The node's identity in the cluster: enrollment, certificate storage and renewal. */
 export * from './credentials.ts'
-export * from './enrollment.ts'
 export * from './identity.ts'
 export * from './join-token.ts'

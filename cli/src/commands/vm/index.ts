@@ -31,8 +31,6 @@ import { update } from './update.ts'
 import { vnc } from './vnc.ts'
 import { VM_STATES, waitForVm } from './wait.ts'
 
-export { vmKind } from './kind.ts'
-
 export const vm = defineNoun(
   'manage virtual machines',
   {

@@ -1,6 +1,6 @@
 /** The OpenID Connect client. It keeps no state between calls. */
 export type { Person } from './claims.ts'
-export { type BrowserFlow, type DeviceFlow, openFlow, sealFlow } from './flow-token.ts'
+export { openFlow, sealFlow } from './flow-token.ts'
 export { createSignInLimit } from './limit.ts'
 
 /** Loads the client library on first use, so that it does not slow down startup. */

@@ -17,11 +17,5 @@ export {
 export type { OnFault, TrackedOnNodes } from './on-nodes.ts'
 export { notPlaceable } from './refuse.ts'
 export { operationOfRequest } from './request-id.ts'
-export {
-  admitPlacementRules,
-  admitReplicaRules,
-  checkLength,
-  refuseField,
-  withFieldPath,
-} from './rules.ts'
+export { admitPlacementRules, admitReplicaRules, refuseField, withFieldPath } from './rules.ts'
 export * from './tenancy.ts'

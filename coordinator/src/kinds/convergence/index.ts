@@ -1,6 +1,5 @@
 /** Decides for every resource whether it is as requested, and if not, why. Pure. */
 export {
-  type Divergence,
   notReady,
   OUTAGE_DELAY_MS,
   type Problem,
@@ -8,5 +7,5 @@ export {
   TRANSFER_DELAY_MS,
 } from '../common/convergence.ts'
 export { volumeCauses } from '../storage/volume/convergence.ts'
-export { type DivergedResource, divergedResources } from './survey.ts'
+export { divergedResources } from './survey.ts'
 export * from './timing.ts'

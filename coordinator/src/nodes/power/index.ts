@@ -1,3 +1,3 @@
 /** The leader's side of power control: fencer sessions, BMC checks and automatic fencing. */
-export type { FencerSession, FencerStream } from './fencers.ts'
+export type { FencerSession } from './fencers.ts'
 export { type PowerControl, startPowerControl } from './power-control.ts'

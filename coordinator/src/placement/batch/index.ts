@@ -2,5 +2,4 @@
 export * from './batch.ts'
 export * from './fill.ts'
 export * from './pair-shape.ts'
-export * from './pairs.ts'
 export * from './prices.ts'

@@ -4,10 +4,5 @@
  */
 export { applyMove, type PlannedMove } from './moves.ts'
 export * from './objective.ts'
-export {
-  planRebalance,
-  type RebalanceOptions,
-  type RebalancePlan,
-  type ScoreBreakdown,
-} from './plan.ts'
+export { planRebalance, type RebalancePlan } from './plan.ts'
 export type { MoveRules } from './units.ts'

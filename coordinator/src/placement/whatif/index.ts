@@ -1,8 +1,6 @@
 /** What-if simulation of failures and changes on a copy of the cluster. */
 
-export * from './cluster-model.ts'
 export * from './flavor-capacity.ts'
 export * from './model-from-state.ts'
 export { createPoolFinder } from './pool-finder.ts'
-export { LIKE_NODE_PREFIX, PROFILES } from './profiles.ts'
 export * from './simulate.ts'

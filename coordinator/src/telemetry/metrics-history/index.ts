@@ -1,6 +1,5 @@
 /** Metrics history: one day in memory, and weeks in files of bounded size. */
 
-export type { MetricsSample } from './file-format.ts'
 export * from './history.ts'
 export * from './missing-files.ts'
 export * from './recent-metrics.ts'

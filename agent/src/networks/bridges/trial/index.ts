@@ -2,6 +2,5 @@
  * A trial moves the management link (the route to the coordinator) into a bridge, and rolls back
  * automatically if connectivity is lost.
  */
-export type { TrialRecord } from './record.ts'
 export * from './state.ts'
 export * from './trials.ts'

@@ -1,11 +1,6 @@
 /** Rolling reboots: preflight checks, planning and execution. */
-export * from './fleet.ts'
-export type { NodeRebootProgress } from './node-progress.ts'
 export * from './over-ssh.ts'
 export * from './over-talos.ts'
-export * from './plan.ts'
 export * from './preflight.ts'
 export { REBOOT_LABEL } from './progress-label.ts'
 export * from './rolling.ts'
-export * from './run.ts'
-export * from './texts.ts'
