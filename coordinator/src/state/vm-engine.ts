@@ -14,7 +14,7 @@ export function vmEngineStatus(
   state: StateView,
   info: ClusterInfo | undefined = state.cluster.get('info'),
 ): VmEngineStatus {
-  // The layer of 0.2.0 does not report KubeVirt, but the VMs that it runs prove it.
+  // A store of 0.2.0 lacks the field until the layer reports, but its VMs prove KubeVirt.
   const kubevirtInstalled =
     info?.kubevirtInstalled ?? countByEngine(state.virtualMachines).has('KubeVirt')
 

@@ -38,7 +38,7 @@ function confirmsRemoval({ status }: ObservedItem, assignment: Assignment): bool
   if (!assignment.isLeaving) return false
   if (assignment.kind !== 'machine') return true
 
-  // Agents before 0.5.0 repeat no ID.
+  // A simulated node repeats no ID.
   const { removalId } = decodeItem('machine', 'status', status)
   return removalId === undefined || removalId === (assignment.removalId ?? 0)
 }
