@@ -9,6 +9,7 @@ import { dirname } from 'node:path'
 import { KeelsonError } from '@keelson/shared/errors'
 import { syncDirectory, writeFileDurably } from '@keelson/shared/exec'
 import type { DesiredState } from '@keelson/shared/model'
+import { createSerialQueue } from '@keelson/shared/runtime'
 import { requiresEncryption } from './encryption.ts'
 import { type Ledger, markProvisioned, mergeNextDesiredState } from './ledger.ts'
 
@@ -60,13 +61,7 @@ export async function openFileLedger(options: FileLedgerOptions): Promise<Ledger
     )
   }
 
-  let turn: Promise<unknown> = Promise.resolve()
-
-  function inTurn(act: () => Promise<void>): Promise<void> {
-    const result = turn.then(act)
-    turn = result.catch(() => undefined)
-    return result
-  }
+  const inTurn = createSerialQueue()
 
   async function put(desired: DesiredState): Promise<void> {
     await onDisk(`cannot write ${path}`, () => write(path, textOf(desired)))

@@ -8,7 +8,7 @@ import { join } from 'node:path'
 import { openAddressBook } from '@keelson/shared/grpc'
 import type { Logger } from '@keelson/shared/logging'
 import { type HardwareInventory, RACK_LABEL } from '@keelson/shared/model'
-import type { Clock, KeyedQueue, Rng } from '@keelson/shared/runtime'
+import { type Clock, createSerialQueue, type KeyedQueue, type Rng } from '@keelson/shared/runtime'
 import { AGENT_VERSION, type Agent, createAgent } from '../agent/index.ts'
 import { createCredentials, createIdentityStore } from '../connection/identity/index.ts'
 import type { SessionConsoles, SessionTransport } from '../connection/session/index.ts'
@@ -94,13 +94,7 @@ export function createSimulatedNode(options: SimulatedNodeOptions): SimulatedNod
   const { name, rack } = options
   let running: Running | undefined
   const faults = new Set<HardwareFault>()
-  let turn: Promise<unknown> = Promise.resolve()
-
-  const inTurn = (act: () => Promise<void>): Promise<void> => {
-    const result = turn.then(act)
-    turn = result.catch(() => undefined)
-    return result
-  }
+  const inTurn = createSerialQueue()
 
   return {
     name,

@@ -7,6 +7,7 @@ import { addAbortListener, once } from 'node:events'
 import { setImmediate } from 'node:timers/promises'
 import { Worker } from 'node:worker_threads'
 import { KeelsonError } from '@keelson/shared/errors'
+import { createSerialQueue } from '@keelson/shared/runtime'
 import type { RecordKind, StateView, Write } from '../state/index.ts'
 import type { WorkerReply, WorkerRequest } from './messages.ts'
 import { QUERIED_KINDS, type RunPlacementQuery } from './queries.ts'
@@ -34,7 +35,7 @@ export function createPlacementWorker({ idleMs = IDLE_MS } = {}): PlacementWorke
   let idle: NodeJS.Timeout | undefined
   const kept = new Map<string, unknown>()
   let keptRevision = 0
-  let last: Promise<unknown> = Promise.resolve()
+  const inTurn = createSerialQueue()
   let isOver = false
 
   const close = () => {
@@ -84,12 +85,10 @@ export function createPlacementWorker({ idleMs = IDLE_MS } = {}): PlacementWorke
       close()
     },
     ask(state, question, asked, signal) {
-      const turn = last.then(() => {
+      const turn = inTurn(() => {
         signal?.throwIfAborted()
         return answer(state, { question, asked } as WorkerRequest)
       })
-
-      last = turn.catch(() => undefined)
 
       // The compiler does not see that the answer is to this question.
       return (signal ? unlessAborted(turn, signal) : turn) as never

@@ -4,6 +4,7 @@
  */
 import { type EventEmitter, once } from 'node:events'
 import { KeelsonError } from '../errors/index.ts'
+import { createSerialQueue } from '../runtime/index.ts'
 
 /** One side of a session. Iterating it gives the incoming messages; only one loop may do so. */
 export interface DuplexSession<In, Out> extends AsyncIterable<In> {
@@ -68,7 +69,7 @@ export function createDuplexSession<In, Out>(
   const { signal } = abort
   let failure: KeelsonError | undefined
   let closed = false
-  let lastSend: Promise<void> = Promise.resolve()
+  const inTurn = createSerialQueue()
 
   function over(error?: KeelsonError): void {
     if (signal.aborted) return
@@ -115,11 +116,7 @@ export function createDuplexSession<In, Out>(
   const session: DuplexSession<In, Out> = {
     [Symbol.asyncIterator]: incoming,
     each,
-    send(message) {
-      const turn = lastSend.then(() => sendInTurn(message))
-      lastSend = turn.catch(() => undefined)
-      return turn
-    },
+    send: (message) => inTurn(() => sendInTurn(message)),
     offer(message) {
       if (closed || signal.aborted || stream.writableNeedDrain) return false
 

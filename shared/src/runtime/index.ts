@@ -1,7 +1,8 @@
-/** Clocks, random numbers, backoff, polling, reconcile loops and keyed queues. No I/O. */
+/** Clocks, random numbers, backoff, polling, reconcile loops and task queues. No I/O. */
 export * from './attempts.ts'
 export * from './backoff.ts'
 export * from './clock.ts'
 export * from './keyed-queue.ts'
 export * from './reconcile-loop.ts'
 export * from './rng.ts'
+export * from './serial-queue.ts'

@@ -4,7 +4,7 @@
  */
 import { open } from 'node:fs/promises'
 import { setImmediate as turn } from 'node:timers/promises'
-import type { Rng } from '@keelson/shared/runtime'
+import { createSerialQueue, type Rng } from '@keelson/shared/runtime'
 import {
   changedValues,
   diffSamples,
@@ -79,14 +79,8 @@ export function createMetricsHistory(
 ): MetricsHistory {
   const shelf = createMetricsFileStore(directory)
   const activeFiles = new Map<RetentionLevel, ActiveFile>()
-  let last: Promise<unknown> = Promise.resolve()
-
   /** Writes one thing after the other. */
-  function alone<T>(act: () => Promise<T>): Promise<T> {
-    const result = last.then(act)
-    last = result.catch(() => undefined)
-    return result
-  }
+  const alone = createSerialQueue()
 
   /** The page that is due at a level, if one is. */
   function begin(level: RetentionLevel, now: number): readonly Draft[] {
