@@ -62,7 +62,5 @@ it('with automatic healing disabled, a snapshot rollback waits for an offline no
 it("if only a node's agent is down, a replica move keeps waiting and advises starting the agent or powering the node off", async () => {
   const cluster = await prepareCluster({ prepare: ['volume attach v --node a', MOVE] })
   await cluster.script('node offline b', 'volume refresh v', 'clock 600', 'advance', 'heal')
-  expect(waitOf(cluster)?.remedy).toMatch(
-    /^start the agent on b, or power the node off; to give up: keelson operation cancel op-/,
-  )
+  expect(waitOf(cluster)?.remedy).toBe('start the agent on b, or power the node off')
 })
