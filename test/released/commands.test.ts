@@ -13,6 +13,13 @@ const recorded = globSync('*/commands.json.gz', { cwd: import.meta.dirname }).fl
     JSON.parse(gunzipSync(readFileSync(join(import.meta.dirname, path))).toString()),
 )
 
+/** The upgrade steps of 0.6.0 name these. */
+const REMOVED = [
+  'class create --tie-breaker=',
+  'volume create --tie-breaker',
+  'volume create --no-tie-breaker',
+]
+
 it('the current CLI accepts every command and flag of the previous release', async () => {
   const lines = recorded.flatMap(({ flags, names }) => [
     ...names,
@@ -31,7 +38,8 @@ it('the current CLI accepts every command and flag of the previous release', asy
       String,
     )
 
-    expect.soft(result, line).toMatch(line.endsWith('=') ? /argument missing/ : /^runs$|required/)
+    const accepted = line.endsWith('=') ? /argument missing/ : /^runs$|required/
+    expect.soft(result, line).toMatch(REMOVED.includes(line) ? /unknown option/ : accepted)
   }
 })
 
