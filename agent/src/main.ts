@@ -1,5 +1,5 @@
 /** Entry point of keelson-agent. */
-import { errorChain, KeelsonError } from '@keelson/shared/errors'
+import { exitWithError } from '@keelson/shared/flags'
 import { help, type Invocation, parseInvocation } from './config/index.ts'
 
 // No top-level await, because the packaged agent is a single CommonJS script.
@@ -9,10 +9,7 @@ async function start(): Promise<void> {
   try {
     process.exitCode = await main(parseInvocation(process.argv.slice(2), process.env))
   } catch (error) {
-    const known = KeelsonError.from(error)
-    process.stderr.write(`error: ${errorChain(known)}\n`)
-    for (const line of known.details) process.stderr.write(`  ${line}\n`)
-    process.exit(known.code === 'INVALID_ARGUMENT' ? 2 : 1)
+    exitWithError(error)
   }
 }
 

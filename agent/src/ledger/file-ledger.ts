@@ -3,7 +3,7 @@
  * corrupt file is never applied or deleted: it is set aside for inspection, and the agent changes
  * nothing until the coordinator sends a new desired state.
  */
-import { createHash } from 'node:crypto'
+import { hash } from 'node:crypto'
 import { readFile, rename, stat } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { KeelsonError } from '@keelson/shared/errors'
@@ -110,7 +110,7 @@ export async function readLedgerFile(path: string): Promise<LedgerFileContent> {
   }
 
   const { desired } = record
-  if (desired === undefined || hashOf(JSON.stringify(desired)) !== record.sha256) {
+  if (desired === undefined || hash('sha256', JSON.stringify(desired)) !== record.sha256) {
     return { kind: 'Damaged', problem: 'its checksum does not match' }
   }
 
@@ -125,14 +125,10 @@ function textOf(desired: DesiredState): string {
     version: requiresEncryption(desired) ? VERSION : PLAIN_VERSION,
     clusterId,
     generation,
-    sha256: hashOf(text),
+    sha256: hash('sha256', text),
   }
 
   return `${JSON.stringify(head).slice(0, -1)},"desired":${text}}\n`
-}
-
-function hashOf(text: string): string {
-  return createHash('sha256').update(text).digest('hex')
 }
 
 async function putAside(path: string, problem: string): Promise<KeelsonError> {

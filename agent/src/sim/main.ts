@@ -1,5 +1,5 @@
 /** Entry point of keelson-sim-agent, which runs and controls simulated nodes. */
-import { errorChain, KeelsonError } from '@keelson/shared/errors'
+import { exitWithError } from '@keelson/shared/flags'
 import type { SimulatedNodeState } from './node.ts'
 import { parseSimInvocation, type SimInvocation, type SimOptions, simHelp } from './options.ts'
 
@@ -9,10 +9,7 @@ const STOP_TIMEOUT_MS = 15_000
 try {
   process.exitCode = await main(parseSimInvocation(process.argv.slice(2), process.env))
 } catch (error) {
-  const known = KeelsonError.from(error)
-  process.stderr.write(`error: ${errorChain(known)}\n`)
-  for (const line of known.details) process.stderr.write(`  ${line}\n`)
-  process.exit(known.code === 'INVALID_ARGUMENT' ? 2 : 1)
+  exitWithError(error)
 }
 
 async function main(invocation: SimInvocation): Promise<number> {

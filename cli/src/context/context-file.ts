@@ -13,6 +13,7 @@
 import { stat } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import { errorChain, KeelsonError } from '@keelson/shared/errors'
+import { isMap } from '@keelson/shared/model'
 import { readText } from '../files/index.ts'
 import type { Terminal } from '../terminal/index.ts'
 
@@ -107,12 +108,12 @@ export async function parseContexts(
     refuse((errorChain(error).split('\n')[0] ?? '').replace(/:$/, ''))
   }
 
-  if (!isRecord(content)) return refuse('it has no "contexts"')
+  if (!isMap(content)) return refuse('it has no "contexts"')
   if (!Array.isArray(content.contexts)) return refuse('"contexts" is not a list')
 
   const contexts = content.contexts.map((entry: unknown, index): Context => {
     const at = `contexts[${index}]`
-    if (!isRecord(entry)) return refuse(`${at} must be a mapping`)
+    if (!isMap(entry)) return refuse(`${at} must be a mapping`)
 
     const text = (key: string) => {
       const value = entry[key] ?? ''
@@ -137,8 +138,4 @@ export async function parseContexts(
   const current = content.currentContext ?? contexts[0]?.name ?? ''
   if (typeof current !== 'string') return refuse('"currentContext" must be a string')
   return { currentContext: current, contexts }
-}
-
-function isRecord(value: unknown): value is Record<string, unknown> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value)
 }

@@ -3,8 +3,8 @@
  * such as the order of a set or the spelling of an address.
  */
 import { isIPv6, SocketAddress } from 'node:net'
+import { isMap } from '@keelson/shared/model'
 import { size } from '../output/index.ts'
-import type { Values } from '../resource/index.ts'
 
 /** A field that is not as it should be. */
 export interface Difference {
@@ -26,11 +26,11 @@ function fingerprint(value: unknown, field: string): string {
   if (Array.isArray(value)) {
     const items = value.map((item) => fingerprint(item, field))
     // The disks of a pool are a set of paths.
-    const isOrdered = ORDERED.test(field) && (field !== 'spec.disks' || value.some(isGroup))
+    const isOrdered = ORDERED.test(field) && (field !== 'spec.disks' || value.some(isMap))
     return `[${isOrdered ? items : [...new Set(items)].sort()}]`
   }
 
-  if (isGroup(value)) {
+  if (isMap(value)) {
     const keys = Object.keys(value).filter(
       (key) => key !== 'toPort' || value.toPort !== value.fromPort,
     )
@@ -54,15 +54,10 @@ function canonicalAddresses(text: string): string {
 /** What has to change in `before` for it to be `after`. */
 export function diffSpecs(before: unknown, after: unknown, field: string): Difference[] {
   if (fingerprint(before, field) === fingerprint(after, field)) return []
-  if (!isGroup(before) || !isGroup(after)) return [{ field, before, after }]
+  if (!isMap(before) || !isMap(after)) return [{ field, before, after }]
 
   const keys = new Set([...Object.keys(before), ...Object.keys(after)])
   return [...keys].flatMap((key) => diffSpecs(before[key], after[key], `${field}.${key}`))
-}
-
-/** Whether a value is a message or a map. */
-export function isGroup(value: unknown): value is Values {
-  return typeof value === 'object' && value !== null && !Array.isArray(value)
 }
 
 /** "spec.sizeBytes 10GiB → 20GiB". */

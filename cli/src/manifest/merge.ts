@@ -1,8 +1,7 @@
 /** Merges a manifest's fields into a resource's stored spec. All values are proto3 JSON. */
 
-import { localName } from '@keelson/shared/model'
+import { isMap, localName } from '@keelson/shared/model'
 import { cidrContains, type Values } from '../resource/index.ts'
-import { isGroup } from './compare.ts'
 
 /**
  * `value` over `base`: an omitted field keeps its value, and null unsets it. A list has exactly the
@@ -14,9 +13,9 @@ export function mergeManifestValue(base: unknown, value: unknown): unknown {
     return value.map((item) => mergeManifestValue(storedItem(base, item), item))
   }
 
-  if (!isGroup(value)) return value
+  if (!isMap(value)) return value
 
-  const below = isGroup(base) ? base : {}
+  const below = isMap(base) ? base : {}
   const merged = Object.entries(value).map(([key, inner]) => [
     key,
     mergeManifestValue(below[key], inner),
@@ -28,9 +27,9 @@ export function mergeManifestValue(base: unknown, value: unknown): unknown {
 
 /** The key is `name`, or the `cidr` of a subnet, which stays the same subnet when it is widened. */
 function storedItem(list: unknown, item: unknown): Values | undefined {
-  if (!Array.isArray(list) || !isGroup(item)) return undefined
+  if (!Array.isArray(list) || !isMap(item)) return undefined
 
-  const stored: Values[] = list.filter(isGroup)
+  const stored: Values[] = list.filter(isMap)
   if (item.cidr) return stored.find(({ cidr }) => cidrContains(String(item.cidr), String(cidr)))
 
   const match = 'name' in item ? stored.find(({ name }) => name === String(item.name)) : undefined

@@ -3,8 +3,7 @@
  * to.
  */
 import type { ResourceName } from '@keelson/shared/contract'
-import { RESOURCE_NOUNS, SPEC_REFERENCES, tenantAncestry } from '@keelson/shared/model'
-import { isGroup } from './compare.ts'
+import { isMap, RESOURCE_NOUNS, SPEC_REFERENCES, tenantAncestry } from '@keelson/shared/model'
 import { localSubject, type Plan } from './plan.ts'
 
 /**
@@ -54,7 +53,7 @@ function valuesAt(root: unknown, path: string): unknown[] {
   return path
     .split('.')
     .reduce<unknown[]>(
-      (values, key) => values.flatMap((value) => (isGroup(value) && value[key]) || []),
+      (values, key) => values.flatMap((value) => (isMap(value) && value[key]) || []),
       [root],
     )
 }
@@ -70,7 +69,7 @@ export function referencedResources({
   const resource: ResourceName = definition.resource
   const owner = resource === 'Tenant' ? manifest.name : tenant
   const fields = Object.entries(REFERENCES[resource] ?? {})
-  const affinities = valuesAt(spec, 'rules.affinities').filter(isGroup)
+  const affinities = valuesAt(spec, 'rules.affinities').filter(isMap)
   return [
     ...(madeWith ? [madeWith] : []),
     ...(owner ? tenantAncestry(owner) : []).map((name) => `tenant/${name}`),

@@ -3,11 +3,11 @@ import { readdir } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import { contractOf } from '@keelson/shared/contract'
 import { KeelsonError, suggestion } from '@keelson/shared/errors'
+import { isMap } from '@keelson/shared/model'
 import { unreadableFileError, usageError } from '../errors/index.ts'
 import { parseTexts, readText } from '../files/index.ts'
 import type { Values } from '../resource/index.ts'
 import type { Noun } from '../verb/index.ts'
-import { isGroup } from './compare.ts'
 
 /** What a file can name. */
 export type ManifestKind = Pick<Noun, 'name' | 'resource'>
@@ -58,7 +58,7 @@ export async function readManifests(
     const path = shown === '-' ? '/dev/stdin' : resolve(directory, shown)
     const documents = await parseTexts(await readText(path, shown), shown, unquoted)
     const resources = documents.map((document) => {
-      if (!isGroup(document) || 'kind' in document) return document
+      if (!isMap(document) || 'kind' in document) return document
 
       const { settings: content, ...others } = document
       if (content !== undefined) {

@@ -1,8 +1,8 @@
 /** The `settings` section of a manifest: reads it, compares it with the cluster and exports it. */
 import { SettingServiceService } from '@keelson/shared/api'
+import { isMap } from '@keelson/shared/model'
 import { usageError } from '../errors/index.ts'
 import type { Session } from '../verb/index.ts'
-import { isGroup } from './compare.ts'
 import type { PlanSummary } from './plan.ts'
 import { inFile, type SettingsSection } from './read.ts'
 
@@ -78,7 +78,7 @@ function textsOf({ content, shown }: SettingsSection): SettingTexts {
 
   const isScalar = (value: unknown): boolean =>
     value === null || ['boolean', 'number', 'string'].includes(typeof value)
-  if (!isGroup(mapping) || !Object.values(mapping).every(isScalar)) {
+  if (!isMap(mapping) || !Object.values(mapping).every(isScalar)) {
     throw usageError(`${shown}: settings must map names to values, as in "vm.engine: libvirt"`)
   }
 

@@ -1,6 +1,6 @@
 /** Builds Image Factory schematics, and chooses the installer image for an upgrade. Pure. */
 import { createHash } from 'node:crypto'
-import { KeelsonError } from '@keelson/shared/errors'
+import { refusePrecondition } from '@keelson/shared/errors'
 import { stringify } from 'yaml'
 import { usageError } from '../errors/index.ts'
 import type { TalosMachine } from './machine.ts'
@@ -68,12 +68,17 @@ export function chooseInstaller(machine: TalosMachine, choice: UpgradeChoice): I
   const installer = choice.image ?? factoryInstaller(machine, choice)
   const [from, to] = [machine.version, installer.version]
   if (Math.abs(to.minor - from.minor) > 1) {
-    refuse(`cannot go from ${from.tag} to ${to.tag}; change one minor version at a time`)
+    refusePrecondition(
+      `cannot go from ${from.tag} to ${to.tag}; change one minor version at a time`,
+    )
   }
 
   const known = knownExtensions(installer)
   const lost = known ? lostExtensions(machine, known) : []
-  if (lost.length > 0) refuse(`${installer.image} lacks the node's extension ${lost.join(' and ')}`)
+  if (lost.length > 0) {
+    refusePrecondition(`${installer.image} lacks the node's extension ${lost.join(' and ')}`)
+  }
+
   return installer
 }
 
@@ -81,7 +86,7 @@ function factoryInstaller(machine: TalosMachine, choice: UpgradeChoice): Install
   const { extensions, factory = IMAGE_FACTORY, platform, secureBoot } = machine
   const schematic = choice.schematic ?? machine.schematic
   if (schematic === undefined && extensions.length > 0) {
-    refuse(
+    refusePrecondition(
       'its image is not from the Image Factory; keep its extensions with --image or --schematic',
     )
   }
@@ -116,11 +121,7 @@ export function requireExtensions({ extensions }: TalosMachine, needed: readonly
   if (missing.length === 0) return
 
   const kept = extensions.length > 0 ? `, and keep ${extensions.join(', ')} in the schematic` : ''
-  refuse(
+  refusePrecondition(
     `its image lacks ${missing.join(' and ')}; use talos schematic render and talos upgrade${kept}`,
   )
-}
-
-function refuse(problem: string): never {
-  throw new KeelsonError('FAILED_PRECONDITION', problem)
 }

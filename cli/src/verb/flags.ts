@@ -169,15 +169,8 @@ export function texts(
   summary: string,
   extras: FlagExtras = {},
 ): Flag<readonly string[]> {
-  return {
-    summary,
-    placeholder,
-    required: false,
-    negatable: false,
-    absent: [],
-    ...extras,
-    parse: (value, before) => [...before, ...split(value)],
-  }
+  const flag = repeated(placeholder, summary, String, extras)
+  return { ...flag, parse: (value, before) => [...before, ...split(value)] }
 }
 
 /** A repeatable flag with one structured value per use; commas are part of the value. */

@@ -1,6 +1,9 @@
-/** Converts watch steps and drain plans to API responses. */
-import { int64, watchTypeCodec } from '@keelson/shared/codec'
+/** Converts watch steps, drain plans and placement reports to API responses. */
+
+import type { PlacementReport } from '@keelson/shared/api'
+import { int64, placementReportCodec, watchTypeCodec } from '@keelson/shared/codec'
 import type { DecisionOutcome } from '../kinds/index.ts'
+import type { Committed } from '../store/commit/index.ts'
 import type { WatchStep } from './listing/index.ts'
 
 /** The fields every watch response shares. */
@@ -25,4 +28,9 @@ export function presentDrain({ drain, operation = '' }: DecisionOutcome, dryRun:
     blockers: blockers.map((blocker) => ({ ...blocker })),
     copyBytes: int64.write(copiedBytes),
   }
+}
+
+/** The placement report of a decision, if it has one. */
+export function reportOf({ outcome: { report } }: Committed): PlacementReport | undefined {
+  return report && placementReportCodec.write(report)
 }

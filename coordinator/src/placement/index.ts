@@ -12,6 +12,7 @@ export {
   placeVm,
   placeVms,
   placeVolume,
+  summaryReport,
   type VmToPlace,
 } from './place.ts'
 export * from './pod-memory.ts'

@@ -373,9 +373,15 @@ function rejectedPlacement(
   { name }: PlacementSubject,
   summary: string,
 ): VmPlacement {
-  const report: PlacementReport = {
-    subject: `vm/${name}`,
-    placeable: false,
+  const report = summaryReport(state, `vm/${name}`, summary)
+  return { ...UNPLACED, report: { ...report, placeable: false } }
+}
+
+/** A placement report with only a summary line, for a decision that ranked no candidates. */
+export function summaryReport(state: StateView, subject: string, summary: string): PlacementReport {
+  return {
+    subject,
+    placeable: true,
     summary,
     replicasRequested: 0,
     nodes: [],
@@ -384,6 +390,4 @@ function rejectedPlacement(
     suggestedFix: '',
     resourceVersion: state.revision,
   }
-
-  return { ...UNPLACED, report }
 }

@@ -125,11 +125,7 @@ function brokenSpread(
   // Nodes without the label count as one failure domain, and unknown nodes as another (-1).
   const mergeUnlabelled = true
   const { domains } = domainRule(view, rule, mergeUnlabelled)
-  const nodesByDomain = new Map<number, string[]>()
-  for (const node of nodes) {
-    const domain = domains[view.fleet.nodeRow(node)] ?? -1
-    nodesByDomain.set(domain, [...(nodesByDomain.get(domain) ?? []), node])
-  }
+  const nodesByDomain = Map.groupBy(nodes, (node) => domains[view.fleet.nodeRow(node)] ?? -1)
 
   const labelName = shortLabel(failureDomain)
   const domainNameOf = ([node]: readonly string[]) =>

@@ -4,7 +4,7 @@
  */
 import { createHash } from 'node:crypto'
 import { openUrl } from '@keelson/shared/download'
-import { KeelsonError } from '@keelson/shared/errors'
+import { KeelsonError, refusePrecondition } from '@keelson/shared/errors'
 import { findCatalogImage, findChecksum } from '@keelson/shared/image-catalog'
 import { formatSize, type Image } from '@keelson/shared/model'
 import { type ReconcileLoop, startReconcileLoop } from '@keelson/shared/runtime'
@@ -94,15 +94,18 @@ async function fetchImage(download: Download): Promise<void> {
   let offsetBytes = 0
   let reportedPercent = -1
   for await (const { data, sizeBytes } of chunksOf(url, signal)) {
-    if (state.table('image').get(name)?.meta.uid !== uid) fail('the image was deleted')
-    if (sizeBytes === 0) fail(`${url} is served without a Content-Length`)
+    if (state.table('image').get(name)?.meta.uid !== uid) {
+      refusePrecondition('the image was deleted')
+    }
+
+    if (sizeBytes === 0) refusePrecondition(`${url} is served without a Content-Length`)
     if (tenant && offsetBytes === 0) refuseOverQuota(state, tenant, 'storageBytes', sizeBytes)
 
     hash.update(data)
 
     // The last chunk completes the file, so it is written only after the verification.
     if (offsetBytes + data.length === sizeBytes && hash.digest('hex') !== expected) {
-      fail(`checksum mismatch: ${url} does not match ${entry.checksumFile}`)
+      refusePrecondition(`checksum mismatch: ${url} does not match ${entry.checksumFile}`)
     }
 
     const { sha256 } = await files.writeById(uploadIdOf(image), { data, offsetBytes, sizeBytes })
@@ -119,17 +122,17 @@ async function fetchImage(download: Download): Promise<void> {
     await record(download, { phase: 'Pending', message })
   }
 
-  fail(`${url} is empty or incomplete`)
+  refusePrecondition(`${url} is empty or incomplete`)
 }
 
 async function fetchChecksum(url: string, file: string, signal: AbortSignal): Promise<string> {
   let list = ''
   for await (const { data } of chunksOf(url, signal)) {
     list += data.toString()
-    if (list.length > MAX_LIST_BYTES) fail(`${url} is too large for a checksum list`)
+    if (list.length > MAX_LIST_BYTES) refusePrecondition(`${url} is too large for a checksum list`)
   }
 
-  return findChecksum(list, file) ?? fail(`${url} has no checksum for ${file}`)
+  return findChecksum(list, file) ?? refusePrecondition(`${url} has no checksum for ${file}`)
 }
 
 /** The body of a URL, with its announced size or 0. */
@@ -157,14 +160,13 @@ async function* chunksOf(
     if (parts.length > 0) yield { data: Buffer.concat(parts), sizeBytes }
   } catch (error) {
     if (error instanceof KeelsonError) throw error
-    if (stalled.signal.aborted) fail(`${url} has sent nothing for ${STALL_MS / 1_000} s`)
 
-    fail(`${url} cannot be read: ${(error as Error).message}`)
+    if (stalled.signal.aborted) {
+      refusePrecondition(`${url} has sent nothing for ${STALL_MS / 1_000} s`)
+    }
+
+    refusePrecondition(`${url} cannot be read: ${(error as Error).message}`)
   } finally {
     clearTimeout(timer)
   }
-}
-
-function fail(message: string): never {
-  throw new KeelsonError('FAILED_PRECONDITION', message)
 }

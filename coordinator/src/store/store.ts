@@ -6,7 +6,7 @@
  * control. Revisions follow commit order, but gaps mean nothing, and transactions committed
  * together may share one.
  */
-import { KeelsonError } from '@keelson/shared/errors'
+import { refuseInvalid } from '@keelson/shared/errors'
 import type { CoordinatorMember, StoreMember } from '@keelson/shared/model'
 
 /** Most guards and operations of one transaction together: etcd's 128, less one of its engine's. */
@@ -168,13 +168,18 @@ const PREFIX = /^[!-~]*$/
 
 /** Refuses a key no engine could keep: INVALID_ARGUMENT. */
 export function checkKey(key: string): void {
-  if (key.length > MAX_KEY_BYTES) invalid(`key has ${key.length} bytes, at most ${MAX_KEY_BYTES}`)
-  if (!KEY.test(key)) invalid(`key ${JSON.stringify(key)} is not printable ASCII without spaces`)
+  if (key.length > MAX_KEY_BYTES) {
+    refuseInvalid(`key has ${key.length} bytes, at most ${MAX_KEY_BYTES}`)
+  }
+
+  if (!KEY.test(key)) {
+    refuseInvalid(`key ${JSON.stringify(key)} is not printable ASCII without spaces`)
+  }
 }
 
 /** Refuses a prefix that no key could have: INVALID_ARGUMENT. */
 export function checkPrefix(prefix: string): void {
-  if (!PREFIX.test(prefix)) invalid(`prefix ${JSON.stringify(prefix)} is not printable ASCII`)
+  if (!PREFIX.test(prefix)) refuseInvalid(`prefix ${JSON.stringify(prefix)} is not printable ASCII`)
 }
 
 /** The transaction's size as the limit counts it. Raises INVALID_ARGUMENT past any limit. */
@@ -182,7 +187,9 @@ export function checkTransaction(transaction: Transaction): number {
   const { guards, operations } = transaction
   const items = guards.length + operations.length
   if (items > MAX_TRANSACTION_ITEMS) {
-    invalid(`transaction has ${items} guards and operations, at most ${MAX_TRANSACTION_ITEMS}`)
+    refuseInvalid(
+      `transaction has ${items} guards and operations, at most ${MAX_TRANSACTION_ITEMS}`,
+    )
   }
 
   let sizeBytes = items * ITEM_OVERHEAD_BYTES
@@ -190,7 +197,7 @@ export function checkTransaction(transaction: Transaction): number {
     checkKey(guard.key)
 
     if (!Number.isSafeInteger(guard.modRevision) || guard.modRevision < 0) {
-      invalid(`guard of ${guard.key} demands revision ${guard.modRevision}`)
+      refuseInvalid(`guard of ${guard.key} demands revision ${guard.modRevision}`)
     }
 
     sizeBytes += guard.key.length
@@ -199,18 +206,21 @@ export function checkTransaction(transaction: Transaction): number {
   const written = new Set<string>()
   for (const operation of operations) {
     checkKey(operation.key)
-    if (written.has(operation.key)) invalid(`transaction writes ${operation.key} twice`)
+    if (written.has(operation.key)) refuseInvalid(`transaction writes ${operation.key} twice`)
 
     written.add(operation.key)
     sizeBytes += operation.key.length
     if (operation.type === 'delete') continue
-    if (!operation.value.isWellFormed()) invalid(`value of ${operation.key} is not Unicode text`)
+
+    if (!operation.value.isWellFormed()) {
+      refuseInvalid(`value of ${operation.key} is not Unicode text`)
+    }
 
     sizeBytes += Buffer.byteLength(operation.value)
   }
 
   if (sizeBytes > MAX_TRANSACTION_BYTES) {
-    invalid(`transaction has ${sizeBytes} bytes, at most ${MAX_TRANSACTION_BYTES}`)
+    refuseInvalid(`transaction has ${sizeBytes} bytes, at most ${MAX_TRANSACTION_BYTES}`)
   }
 
   return sizeBytes
@@ -226,8 +236,4 @@ export async function readAll(store: Store, prefix: string): Promise<Page> {
   }
 
   return { revision, records }
-}
-
-function invalid(message: string): never {
-  throw new KeelsonError('INVALID_ARGUMENT', message)
 }

@@ -8,6 +8,7 @@ import { type IncomingMessage, request as requestPlain } from 'node:http'
 import { type RequestOptions, request as requestTls } from 'node:https'
 import { dirname } from 'node:path'
 import { createInterface } from 'node:readline'
+import { text as textOf } from 'node:stream/consumers'
 import { type Code, KeelsonError } from '@keelson/shared/errors'
 import { decodeText } from '@keelson/shared/text'
 
@@ -125,12 +126,6 @@ export async function connectToApiServer(kubeconfig: string | 'in-cluster'): Pro
       }
     },
   }
-}
-
-async function textOf(response: IncomingMessage): Promise<string> {
-  const parts: Buffer[] = []
-  for await (const part of response) parts.push(part)
-  return Buffer.concat(parts).toString('utf8')
 }
 
 /** The text in `299 - "it does \\"nothing\\""`; headers come as if they were Latin-1. */

@@ -1,6 +1,7 @@
 /** Converts app objects and their Services to API messages. */
 import { App, AppPhase, ConditionStatus } from '@keelson/shared/api'
 import type { App as ManagedApp } from '@keelson/shared/apps'
+import { endpointOf, shorten } from '@keelson/shared/model'
 import type { KubeObject } from '../api-server/index.ts'
 import { tenantOf } from '../cluster/index.ts'
 import type { AppObject } from '../kinds/index.ts'
@@ -83,7 +84,7 @@ export function presentAppSummary(
         type: one.type,
         reason: one.reason ?? '',
         status: STATUSES[one.status],
-        message: shortened(one.message ?? ''),
+        message: shorten(one.message ?? '', SHOWN_CHARACTERS),
         lastTransitionAt: timeOf(one.lastTransitionTime) ?? new Date(0),
       })),
       version: status.version ?? '',
@@ -128,7 +129,7 @@ export function serviceEndpoints({ metadata, spec, status }: Service): readonly 
   ]
 
   return [...new Set(hosts)].flatMap((host) =>
-    (spec?.ports ?? []).map(({ port }) => `${host.includes(':') ? `[${host}]` : host}:${port}`),
+    (spec?.ports ?? []).map(({ port }) => endpointOf(host, port)),
   )
 }
 
@@ -143,9 +144,4 @@ const STATUSES = {
 function timeOf(text: string | undefined): Date | undefined {
   const time = Date.parse(text ?? '')
   return Number.isNaN(time) ? undefined : new Date(time)
-}
-
-function shortened(text: string): string {
-  if (text.length <= SHOWN_CHARACTERS) return text
-  return `${text.slice(0, SHOWN_CHARACTERS - 1).toWellFormed()}…`
 }

@@ -1,14 +1,9 @@
 /** Loads a managed app's definition, and renders its instances to Kubernetes objects and status. */
 import { Environment } from '@marcbachmann/cel-js'
 import { KeelsonError, suggestion } from '../errors/index.ts'
+import { isMap } from '../model/index.ts'
 import { credentialsRole } from './credentials-role.ts'
-import {
-  isMap,
-  type Scope,
-  ValueNotReady,
-  type Variables,
-  type VariableTypes,
-} from './expressions.ts'
+import { type Scope, ValueNotReady, type Variables, type VariableTypes } from './expressions.ts'
 import { shortenObjectName, withFunctions } from './functions.ts'
 import { type Monitoring, monitoringObjects } from './monitoring.ts'
 import { createKeyring, formerUsers } from './passwords.ts'

@@ -1,6 +1,7 @@
 /** Validates objects against operators' CRDs, as the Kubernetes API server would. */
 import { type OutputUnit, type Schema, Validator } from '@cfworker/json-schema'
 import { suggestion } from '../errors/index.ts'
+import { mapValues } from '../model/index.ts'
 import type { AppObject } from './app.ts'
 import type { AppSchema } from './schema.ts'
 
@@ -59,13 +60,6 @@ function plain(schema: AppSchema): unknown {
   const whole = Object.fromEntries(entries)
   if (schema['x-kubernetes-int-or-string']) whole.type = ['integer', 'string']
   return nullable ? { anyOf: [whole, { type: 'null' }] } : whole
-}
-
-function mapValues<T, U>(
-  record: Readonly<Record<string, T>>,
-  change: (value: T) => U,
-): Readonly<Record<string, U>> {
-  return Object.fromEntries(Object.entries(record).map(([key, value]) => [key, change(value)]))
 }
 
 /** Each mistake once, where it is: what holds it is wrong only because of it. */

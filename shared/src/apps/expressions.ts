@@ -1,5 +1,6 @@
 /** Compiles the CEL expressions in app templates: type-checked once, evaluated many times. */
 import { type Environment, EvaluationError, Optional } from '@marcbachmann/cel-js'
+import { isMap } from '../model/index.ts'
 import type { YamlDiagnostic, YamlPath } from './yaml-diagnostics.ts'
 
 /** Variables of a template, and whatever else has keys. */
@@ -96,9 +97,4 @@ function fieldOf(variable: unknown, fields: readonly string[]): unknown {
   }
 
   return value
-}
-
-/** Whether a value has keys. */
-export function isMap(value: unknown): value is Scope {
-  return typeof value === 'object' && value !== null && !Array.isArray(value)
 }

@@ -1,8 +1,8 @@
 /** The custom CEL functions available in app templates. */
 import { createHash } from 'node:crypto'
 import { type Environment, Optional } from '@marcbachmann/cel-js'
+import { isMap } from '../model/index.ts'
 import { cidrsOverlap, ipVersion } from './cidr.ts'
-import { isMap } from './expressions.ts'
 import { containerResources, hasLimits } from './presets.ts'
 import { parseQuantity } from './quantity.ts'
 import { celToJson } from './template.ts'

@@ -5,7 +5,7 @@
 export * from './annotations.ts'
 export * from './app.ts'
 export { createCrdValidator, type Definition } from './crd-validation.ts'
-export { isMap, type Scope } from './expressions.ts'
+export type { Scope } from './expressions.ts'
 export { deepMergeMaps } from './functions.ts'
 export * from './quantity.ts'
 export { type AppSchema, findIgnoredFields, unknownFields } from './schema.ts'

@@ -1,5 +1,7 @@
 /** Normalizes a manifest field that may be either a list of named entries or a map by name. */
-import { isMap, type Scope } from './expressions.ts'
+
+import { isMap } from '../model/index.ts'
+import type { Scope } from './expressions.ts'
 
 /** Either form as a list. Throws for the mistakes that a schema without a type lets through. */
 export function asNamedList(value: unknown): readonly Scope[] {

@@ -9,12 +9,12 @@
  *     $${                            a plain ${
  */
 import type { Environment } from '@marcbachmann/cel-js'
+import { isMap } from '../model/index.ts'
 import {
   ABSENT,
   createExpressionCompiler,
   type Evaluator,
   type ExpressionCompiler,
-  isMap,
   type Scope,
   ValueNotReady,
   type Variables,

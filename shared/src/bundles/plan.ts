@@ -1,5 +1,6 @@
 /** Plans the changes that a bundle makes to a Kubernetes cluster. Pure. */
-import { isMap } from '../apps/index.ts'
+
+import { isMap } from '../model/index.ts'
 import type { Bundle, Component } from './bundle.ts'
 import {
   BUNDLE_LABEL,

@@ -1,6 +1,7 @@
 /** Resolves the user's options to a bundle's components, settings and chart values. */
-import { deepMergeMaps, isMap, type Scope } from '../apps/index.ts'
+import { deepMergeMaps, type Scope } from '../apps/index.ts'
 import { KeelsonError, suggestion } from '../errors/index.ts'
+import { isMap } from '../model/index.ts'
 import type { Bundle, Component } from './bundle.ts'
 import { type ChartLocation, registryLocation, resolveChartLocation } from './chart-location.ts'
 

@@ -5,6 +5,7 @@
  * Encoding cannot fail, because domain values are valid by construction.
  */
 import { KeelsonError } from '../errors/index.ts'
+import { mapValues } from '../model/index.ts'
 
 /** Both directions of one mapping. `P` is ts-proto's type, `D` the domain's. */
 export interface Codec<P, D> {
@@ -84,13 +85,6 @@ export const int64Map: Codec<Record<string, bigint>, Readonly<Record<string, num
 export const numberMap: Codec<Record<string, number>, Readonly<Record<string, number>>> = {
   read: (value) => value,
   write: (value) => ({ ...value }),
-}
-
-function mapValues<A, B>(
-  value: Readonly<Record<string, A>>,
-  each: (item: A, key: string) => B,
-): Record<string, B> {
-  return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, each(item, key)]))
 }
 
 /** A timestamp as milliseconds since the Unix epoch. */

@@ -138,3 +138,13 @@ export class AssertionError extends Error {
 export function unreachable(value: never): never {
   throw new AssertionError(`unreachable value ${JSON.stringify(value)}`)
 }
+
+/** Raises INVALID_ARGUMENT. */
+export function refuseInvalid(message: string): never {
+  throw new KeelsonError('INVALID_ARGUMENT', message)
+}
+
+/** Raises FAILED_PRECONDITION, with remedies as details. */
+export function refusePrecondition(message: string, ...details: string[]): never {
+  throw new KeelsonError('FAILED_PRECONDITION', message, { details })
+}

@@ -1,5 +1,6 @@
 /** Decides by a field's type whether an unquoted YAML value such as 1.10 is a number or text. */
 import { type DescField, type DescMessage, ScalarType } from '@bufbuild/protobuf'
+import { mapValues } from '../model/index.ts'
 import { typeOf } from './contract.ts'
 
 class Unquoted {
@@ -46,12 +47,8 @@ function resolveField(field: DescField | undefined, value: unknown): unknown {
     : resolveOne(value)
 }
 
-function isMapping(value: unknown): value is object {
+function isMapping(value: unknown): value is Readonly<Record<string, unknown>> {
   return (
     typeof value === 'object' && value !== null && Object.getPrototypeOf(value) === Object.prototype
   )
-}
-
-function mapValues(mapping: object, map: (value: unknown, key: string) => unknown): object {
-  return Object.fromEntries(Object.entries(mapping).map(([key, value]) => [key, map(value, key)]))
 }

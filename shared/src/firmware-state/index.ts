@@ -2,7 +2,7 @@
  * The format of a VM's firmware volume, which holds its UEFI variables and TPM state. Agents read
  * and write it, and `vm import` writes its first slot.
  */
-import { createHash } from 'node:crypto'
+import { hash } from 'node:crypto'
 
 /** The content of one slot. */
 export interface SavedFirmware {
@@ -25,7 +25,7 @@ const HEAD = new RegExp(`^${MARK} (\\d+) ([\\da-f]{64})\n`)
 /** The caller checks that the result fits a slot. */
 export function encodeFirmwareSlot(saved: SavedFirmware): Buffer {
   const body = JSON.stringify(saved)
-  return Buffer.from(`${MARK} ${Buffer.byteLength(body)} ${sumOf(body)}\n${body}`)
+  return Buffer.from(`${MARK} ${Buffer.byteLength(body)} ${hash('sha256', body)}\n${body}`)
 }
 
 /** Verifies and decodes a slot. */
@@ -34,9 +34,5 @@ export function decodeFirmwareSlot(slot: Buffer): SavedFirmware | 'Empty' | 'Dam
   if (head === undefined) return 'Empty'
 
   const body = slot.toString('utf8', head.length, head.length + Number(length))
-  return sumOf(body) === sum ? JSON.parse(body) : 'Damaged'
-}
-
-function sumOf(text: string): string {
-  return createHash('sha256').update(text).digest('hex')
+  return hash('sha256', body) === sum ? JSON.parse(body) : 'Damaged'
 }

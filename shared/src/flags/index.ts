@@ -1,2 +1,3 @@
-/** The command lines of the daemons. */
+/** The command lines and exit codes of the daemons. */
 export * from './command-line.ts'
+export * from './exit.ts'

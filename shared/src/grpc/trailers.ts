@@ -1,5 +1,6 @@
 /** Fits an error into the trailers that a client accepts. */
 import { ErrorDetail, RpcStatus } from '../gen/keelson/v1/error.ts'
+import { shorten } from '../model/index.ts'
 
 /** Request header with the size of error trailers that the client accepts, in bytes. */
 export const TRAILER_LIMIT_HEADER = 'keelson-max-trailer-bytes'
@@ -83,8 +84,4 @@ function encode({ code, detail, message }: PublicStatus): Buffer {
   ]
 
   return Buffer.from(RpcStatus.encode({ code, message, details }).finish())
-}
-
-function shorten(text: string, characters: number): string {
-  return text.length <= characters ? text : `${text.slice(0, characters - 1).toWellFormed()}…`
 }

@@ -1,5 +1,6 @@
 /** The cluster event record, and truncation of its message. */
 import type * as contract from '../gen/model/event.ts'
+import { shorten } from './shorten.ts'
 
 /** One thing that happened, with whose business it is. */
 export interface Event extends contract.Event {
@@ -12,6 +13,5 @@ const LONGEST_MESSAGE = 1_000
 
 /** A text as the message of an event: of a long one its beginning. */
 export function eventMessage(text: string): string {
-  if (text.length <= LONGEST_MESSAGE) return text
-  return `${text.slice(0, LONGEST_MESSAGE - 1).toWellFormed()}…`
+  return shorten(text, LONGEST_MESSAGE)
 }

@@ -1,4 +1,4 @@
-/** Deep equality of plain data. */
+/** Compares, classifies and maps plain data. */
 
 /**
  * Whether two values have the same JSON, ignoring key order. Identical references are not descended
@@ -33,4 +33,17 @@ export function sameData(a: unknown, b: unknown): boolean {
   }
 
   return true
+}
+
+/** Whether a parsed value has keys. */
+export function isMap(value: unknown): value is Readonly<Record<string, unknown>> {
+  return typeof value === 'object' && value !== null && !Array.isArray(value)
+}
+
+/** A record with the same keys, and each value replaced. */
+export function mapValues<A, B>(
+  record: Readonly<Record<string, A>>,
+  each: (value: A, key: string) => B,
+): Record<string, B> {
+  return Object.fromEntries(Object.entries(record).map(([key, value]) => [key, each(value, key)]))
 }

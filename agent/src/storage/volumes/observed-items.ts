@@ -13,7 +13,7 @@ import type {
   ObservedReplica,
   ObservedSnapshot,
 } from '@keelson/shared/model'
-import { sameData } from '@keelson/shared/model'
+import { sameData, shorten } from '@keelson/shared/model'
 
 /** The observed status of all items. Entries are replaced, never mutated. */
 export interface ObservedItemStore extends ObservedItems {
@@ -95,7 +95,7 @@ function replaceAll<T extends { readonly message: string }>(
     const isSameInput = previous !== undefined && inputByStoredStatus.get(previous) === item
     if (isSameInput) continue
 
-    const truncated = { ...item, message: truncateMessage(item.message) }
+    const truncated = { ...item, message: shorten(item.message, MAX_MESSAGE_LENGTH) }
     const current = previous === undefined ? truncated : dampen(previous, truncated)
     const hasChanged = !sameData(previous, current)
     const storedStatus = hasChanged ? current : previous!
@@ -122,11 +122,6 @@ function replaceAll<T extends { readonly message: string }>(
 
 function takeLatest<T>(_: T, current: T): T {
   return current
-}
-
-function truncateMessage(message: string): string {
-  if (message.length <= MAX_MESSAGE_LENGTH) return message
-  return `${message.slice(0, MAX_MESSAGE_LENGTH - 1).toWellFormed()}…`
 }
 
 function truncateOrphans(pool: ObservedPool): ObservedPool {

@@ -1,10 +1,9 @@
 /** Builds an app's spec from a file and from --set flags. */
 import { resolve } from 'node:path'
+import { isMap } from '@keelson/shared/model'
 import { usageError } from '../../errors/index.ts'
 import { parseText, readDocument } from '../../files/index.ts'
 import { type Arguments, type Invocation, repeated, type Session, text } from '../../verb/index.ts'
-
-type Mapping = Readonly<Record<string, unknown>>
 
 /** Flags of the commands that write a spec. */
 export const specFlags = {
@@ -25,15 +24,11 @@ function parseAssignment(given: string): readonly [field: string, value: string]
   throw usageError(`"${given}" is not FIELD=VALUE, such as size=20Gi`)
 }
 
-function isMapping(value: unknown): value is Mapping {
-  return typeof value === 'object' && value !== null && !Array.isArray(value)
-}
-
 /** A JSON merge patch (RFC 7386). */
 function mergePatch(target: unknown, patch: unknown): unknown {
-  if (!isMapping(patch)) return patch
+  if (!isMap(patch)) return patch
 
-  const merged = new Map(Object.entries(isMapping(target) ? target : {}))
+  const merged = new Map(Object.entries(isMap(target) ? target : {}))
   for (const [key, value] of Object.entries(patch)) {
     if (value === null) merged.delete(key)
     else merged.set(key, mergePatch(merged.get(key), value))
@@ -44,7 +39,7 @@ function mergePatch(target: unknown, patch: unknown): unknown {
 
 async function readSpecFile({ terminal }: Session, file: string, kind: string): Promise<unknown> {
   const content = await readDocument(resolve(terminal.directory, file), file)
-  if (!isMapping(content)) throw usageError(`${file} must be a mapping, such as "size: 20Gi"`)
+  if (!isMap(content)) throw usageError(`${file} must be a mapping, such as "size: 20Gi"`)
   if (content.apiVersion === undefined) return content
 
   if (content.kind !== kind) throw usageError(`${file} has the kind ${content.kind}, not ${kind}`)

@@ -8,6 +8,7 @@ import {
   WhatIfResponse,
   type WhatIfResult,
 } from '@keelson/shared/api'
+import { placeName } from '@keelson/shared/model'
 import {
   type Column,
   type Description,
@@ -118,8 +119,8 @@ const moveColumns: readonly Column<Move>[] = [
   { title: '#', cell: ({ number }) => String(number), right: true },
   { title: 'MOVE', cell: ({ kind }) => enumLabel(moveKindToJSON(kind), 'MOVE_KIND_') },
   { title: 'SUBJECT', cell: ({ subject }) => subject },
-  { title: 'FROM', cell: ({ fromNode, fromPool }) => placeText(fromNode, fromPool) },
-  { title: 'TO', cell: ({ toNode, toPool }) => placeText(toNode, toPool) },
+  { title: 'FROM', cell: ({ fromNode, fromPool }) => placeName(fromNode, fromPool) },
+  { title: 'TO', cell: ({ toNode, toPool }) => placeName(toNode, toPool) },
   {
     title: 'COPIES',
     cell: ({ copiedBytes }) => (copiedBytes === 0n ? '' : size(copiedBytes)),
@@ -128,7 +129,3 @@ const moveColumns: readonly Column<Move>[] = [
   { title: 'AFTER', cell: ({ after }) => after.join(','), wide: true },
   { title: 'WHY', cell: ({ reason }) => reason, wide: true },
 ]
-
-function placeText(node: string, pool: string): string {
-  return pool === '' ? node : `${node}/${pool}`
-}

@@ -1,4 +1,6 @@
 /** Configures and starts the coordinators, and reads their admin credentials. */
+
+import { endpointOf } from '@keelson/shared/model'
 import type { Session } from '../../verb/index.ts'
 import {
   canConnect,
@@ -11,14 +13,7 @@ import {
   writeFiles,
 } from '../host/index.ts'
 import type { ControlPlaneServer, InspectedServer } from './inspect.ts'
-import {
-  API_PORT,
-  COORDINATOR_DATA,
-  ETCD_CONFIG,
-  ETCD_PORT,
-  endpointOf,
-  RELEASE_DIRECTORY,
-} from './layout.ts'
+import { API_PORT, COORDINATOR_DATA, ETCD_CONFIG, ETCD_PORT, RELEASE_DIRECTORY } from './layout.ts'
 import { installCoordinatorUnit } from './services.ts'
 
 /** The cluster CA and an admin token. */

@@ -1,4 +1,5 @@
 /** The packages, ports and paths of a control plane server. */
+import { endpointOf } from '@keelson/shared/model'
 
 /** Debian packages. Mask `etcd.service` before installing them. */
 export const CONTROL_PLANE_PACKAGES: readonly string[] = ['etcd-server', 'etcd-client', 'restic']
@@ -30,11 +31,6 @@ export const RECOVERY_MARK = `${ETCD_CONFIG}/recovering`
 export const ETCD_DATA = '/var/lib/keelson-etcd'
 /** Runs etcdctl with this server's endpoint and certificate. */
 export const ETCDCTL = '/usr/local/sbin/keelson-etcdctl'
-
-/** "host:port", with brackets around an IPv6 address. */
-export function endpointOf(address: string, port: number): string {
-  return `${address.includes(':') ? `[${address}]` : address}:${port}`
-}
 
 /** The URL of an etcd member, by default for clients. */
 export function etcdUrl(address: string, port: number = ETCD_PORT): string {

@@ -1,4 +1,6 @@
 /** Creates a control plane on a list of servers, or adds those that are not yet part of it. */
+
+import { endpointOf } from '@keelson/shared/model'
 import type { Session } from '../../verb/index.ts'
 import { inParallel, naming, type StepListener, waitFor } from '../host/index.ts'
 import { membershipProblems, refuseProblems, serverProblems } from './checks.ts'
@@ -15,7 +17,7 @@ import {
   untilEtcdServes,
 } from './etcd-members.ts'
 import { type ControlPlaneServer, type InspectedServer, inspectServers } from './inspect.ts'
-import { API_PORT, endpointOf } from './layout.ts'
+import { API_PORT } from './layout.ts'
 import { deliverRelease, type Release, selectRelease } from './release.ts'
 import { discardEtcdData, installEtcdUnits } from './services.ts'
 

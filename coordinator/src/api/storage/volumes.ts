@@ -1,7 +1,7 @@
 /** The gRPC handlers of VolumeService. */
 
 import type { CreateVolumeRequest, VolumeServiceService } from '@keelson/shared/api'
-import { int64, placementReportCodec, required, volumeSpecCodec } from '@keelson/shared/codec'
+import { int64, required, volumeSpecCodec } from '@keelson/shared/codec'
 import { CODES, KeelsonError } from '@keelson/shared/errors'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
 import {
@@ -17,6 +17,7 @@ import type { Committed } from '../../store/commit/index.ts'
 import { readCopyLimit } from '../copy-limit.ts'
 import { withDecodedOwner } from '../kubernetes-owner.ts'
 import { authorizeMutation, type MutationContext } from '../mutation.ts'
+import { reportOf } from '../present.ts'
 import { presentCommitted, presentRecord, resourceHandlers } from '../resource.ts'
 import type { CurrentTerm } from '../term.ts'
 import { refuseInUse, whyVolumeBusy } from '../volume-in-use.ts'
@@ -195,8 +196,4 @@ function creation({ actor, term }: MutationContext, request: CreateVolumeRequest
 /** A dry run begins nothing that could be watched. */
 function operationOf({ outcome }: Committed, { dryRun }: { readonly dryRun: boolean }): string {
   return dryRun ? '' : (outcome.operation ?? '')
-}
-
-function reportOf({ outcome: { report } }: Committed) {
-  return report && placementReportCodec.write(report)
 }

@@ -33,10 +33,10 @@ import {
   withVmDefaults,
 } from '../../kinds/index.ts'
 import { nodeOfUnmanaged } from '../../state/index.ts'
-import type { Committed } from '../../store/commit/index.ts'
 import { readCopyLimit } from '../copy-limit.ts'
 import { withDecodedOwner } from '../kubernetes-owner.ts'
 import { authorizeMutation } from '../mutation.ts'
+import { reportOf } from '../present.ts'
 import { presentCommitted, presentRecord, resourceHandlers } from '../resource.ts'
 import type { CurrentTerm, Term } from '../term.ts'
 import { vmDefaultsHandlers } from './defaults.ts'
@@ -308,8 +308,4 @@ function refused({ code, message, report }: KeelsonError): BatchCreateVirtualMac
     placementReport:
       report === undefined ? undefined : placementReportCodec.write(report as PlacementReport),
   }
-}
-
-function reportOf({ outcome: { report } }: Committed) {
-  return report && placementReportCodec.write(report)
 }

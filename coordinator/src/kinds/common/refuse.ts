@@ -1,21 +1,13 @@
 /** Helpers that reject a command with the appropriate gRPC error. */
-import { KeelsonError } from '@keelson/shared/errors'
+import { KeelsonError, refusePrecondition } from '@keelson/shared/errors'
 import type { ObjectMeta, PlacementReport } from '@keelson/shared/model'
+
+export { refuseInvalid, refusePrecondition } from '@keelson/shared/errors'
 
 /** A volume, or its name. */
 type Refused = { readonly meta: Pick<ObjectMeta, 'name'> }
 
-/** INVALID_ARGUMENT. */
-export function refuseInvalid(message: string): never {
-  throw new KeelsonError('INVALID_ARGUMENT', message)
-}
-
-/** Raises FAILED_PRECONDITION, with remedies as details. */
-export function refusePrecondition(message: string, ...details: string[]): never {
-  throw new KeelsonError('FAILED_PRECONDITION', message, { details })
-}
-
-/** The same with the reason `in-use`. */
+/** Raises FAILED_PRECONDITION with the reason `in-use`, and remedies as details. */
 export function refuseOccupied(message: string, ...details: string[]): never {
   throw new KeelsonError('FAILED_PRECONDITION', message, { reason: 'in-use', details })
 }

@@ -1,5 +1,5 @@
 /** Passes a guest's new password to its node, without storing it. */
-import { KeelsonError } from '@keelson/shared/errors'
+import { KeelsonError, refusePrecondition } from '@keelson/shared/errors'
 import type { GuestPasswordAnswer, GuestPasswordQuestion } from '@keelson/shared/model'
 import type { Clock } from '@keelson/shared/runtime'
 import { type AgentRequests, createAgentRequests } from './agent-requests.ts'
@@ -51,8 +51,4 @@ export function createGuestPasswordRequests(clock: Clock): GuestPasswordRequests
     },
     answered: (session, answer) => open.get(session)?.answered(answer.id, answer),
   }
-}
-
-function refusePrecondition(message: string, ...details: string[]): never {
-  throw new KeelsonError('FAILED_PRECONDITION', message, { details })
 }

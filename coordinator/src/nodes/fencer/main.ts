@@ -3,8 +3,8 @@
  * so that the coordinator never holds BMC credentials.
  */
 import { join } from 'node:path'
-import { errorChain, KeelsonError } from '@keelson/shared/errors'
 import { createLocalRunner } from '@keelson/shared/exec'
+import { exitWithError } from '@keelson/shared/flags'
 import { adoptTransportLog, createChannel, openAddressBook } from '@keelson/shared/grpc'
 import { createLogger } from '@keelson/shared/logging'
 import manifest from '../../../package.json' with { type: 'json' }
@@ -18,10 +18,7 @@ try {
   else if (options === 'version') process.stdout.write(`${manifest.version}\n`)
   else await run(options)
 } catch (error) {
-  const known = KeelsonError.from(error)
-  process.stderr.write(`error: ${errorChain(known)}\n`)
-  for (const line of known.details) process.stderr.write(`  ${line}\n`)
-  process.exit(known.code === 'INVALID_ARGUMENT' ? 2 : 1)
+  exitWithError(error)
 }
 
 async function run(options: FencerOptions): Promise<void> {

@@ -4,6 +4,7 @@ import {
   formatSize,
   type NodeVerdict,
   type PlacementReport,
+  shorten,
   type VerdictGroup,
 } from '@keelson/shared/model'
 import type { CapacityObstacle } from '../choose/index.ts'
@@ -205,7 +206,7 @@ function describeClosestMiss(
     return `${evaluator.node(row)} lacks ${formatSize(evaluator.missing(row))} of memory`
   }
 
-  return `${candidateName(evaluator, row)}: ${truncate(evaluator.reason(row, failedStep) ?? '')}`
+  return `${candidateName(evaluator, row)}: ${reasonOf(evaluator, row, failedStep)}`
 }
 
 /** "n1" for a candidate node, "n1/fast" for a candidate pool. */
@@ -237,7 +238,7 @@ function verdictsOf(
       pool: evaluator.pool(row),
       chosen: chosen.includes(row),
       rejectedBy: failedStep < 0 ? '' : evaluator.steps[failedStep]!,
-      reason: failedStep < 0 ? '' : truncate(evaluator.reason(row, failedStep) ?? ''),
+      reason: failedStep < 0 ? '' : reasonOf(evaluator, row, failedStep),
       scores: scores[index]!,
       totalScore: weightedTotal(scores[index]!),
       ...(isCapacityStep(evaluator, failedStep) && sizesOf(evaluator.obstacle(row))),
@@ -257,8 +258,8 @@ function sizesOf(obstacle: CapacityObstacle | null): Partial<NodeVerdict> {
   return { neededBytes: Math.ceil(needs), availableBytes: Math.max(0, Math.floor(has)) }
 }
 
-function truncate(reason: string): string {
-  return reason.length > MAX_REASON_LENGTH ? `${reason.slice(0, MAX_REASON_LENGTH - 1)}…` : reason
+function reasonOf(evaluator: CandidateEvaluator, row: number, failedStep: number): string {
+  return shorten(evaluator.reason(row, failedStep) ?? '', MAX_REASON_LENGTH)
 }
 
 /**
@@ -347,7 +348,7 @@ function groupsOf(evaluator: CandidateEvaluator, failedSteps: Int32Array): Verdi
       nodes.add(evaluator.node(row))
     }
 
-    const reason = truncate(evaluator.reason(exampleRow, failedSteps[exampleRow]!) ?? '')
+    const reason = reasonOf(evaluator, exampleRow, failedSteps[exampleRow]!)
     return { filter, count: rows.length, example: reason, nodes: [...nodes] }
   })
 

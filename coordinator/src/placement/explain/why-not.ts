@@ -1,5 +1,6 @@
 /** Explains rule by rule why a node was not chosen. */
 import type { NodeVerdict, PlacementReport, ScorePart } from '@keelson/shared/model'
+import { placeName } from '@keelson/shared/model'
 import type { CandidateEvaluator } from './evaluate.ts'
 
 /** The result of one filter for one node. */
@@ -84,7 +85,7 @@ function withoutPools(node: string): WhyNot {
  */
 function summaryOf({ nodes: verdicts, placeable }: PlacementReport, verdict: NodeVerdict): string {
   const { chosen, reason, rejectedBy } = verdict
-  const where = candidateName(verdict)
+  const where = placeName(verdict.node, verdict.pool)
   const isRejected = rejectedBy !== ''
   if (isRejected) return `${where} ${chosen ? 'is in use, but' : 'is rejected'}: ${reason}`
   if (chosen) return `${where} was chosen`
@@ -98,16 +99,11 @@ function summaryOf({ nodes: verdicts, placeable }: PlacementReport, verdict: Nod
   return compareWithChosen(verdict, worstChosen)
 }
 
-/** "n1" for a candidate node, "n1/fast" for a candidate pool. */
-function candidateName({ node, pool }: NodeVerdict): string {
-  return pool === '' ? node : `${node}/${pool}`
-}
-
 /** Says how a candidate that fits but was not chosen scores against the worst chosen candidate. */
 function compareWithChosen(verdict: NodeVerdict, worstChosen: NodeVerdict): string {
   const { pool, totalScore } = verdict
-  const where = candidateName(verdict)
-  const other = candidateName(worstChosen)
+  const where = placeName(verdict.node, verdict.pool)
+  const other = placeName(worstChosen.node, worstChosen.pool)
   const gap = worstChosen.totalScore - totalScore
   if (gap > 0) {
     const breakdown = describeScoreGap(worstChosen.scores, verdict.scores)

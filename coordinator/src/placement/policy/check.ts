@@ -1,5 +1,5 @@
 /** Validates placement policies, guarantees and rebalance limits. */
-import { KeelsonError } from '@keelson/shared/errors'
+import { refuseInvalid } from '@keelson/shared/errors'
 import {
   checkLabelKey,
   type Guarantee,
@@ -22,11 +22,11 @@ const MINUTES_PER_DAY = 24 * 60
 /** Validates a policy without the cluster state. Raises INVALID_ARGUMENT for the first problem. */
 export function checkPolicy(policy: PlacementPolicy): void {
   if (policy.scope === 'Cluster' && policy.name !== '') {
-    refuse(`the cluster policy must not have a name, got "${policy.name}"`)
+    refuseInvalid(`the cluster policy must not have a name, got "${policy.name}"`)
   }
 
   if (policy.scope !== 'Cluster' && policy.name === '') {
-    refuse(
+    refuseInvalid(
       `a policy of a ${policy.scope === 'Tenant' ? 'tenant' : 'storage class'} requires a name`,
     )
   }
@@ -39,7 +39,7 @@ export function checkPolicy(policy: PlacementPolicy): void {
   checkPercent('max_wear_percent', policy.maxWearPercent, 0, 100)
 
   if (policy.rebalanceLimits && policy.scope !== 'Cluster') {
-    refuse("only the cluster's policy may limit rebalancing")
+    refuseInvalid("only the cluster's policy may limit rebalancing")
   }
 
   if (policy.rebalanceLimits) checkLimits(policy.rebalanceLimits)
@@ -49,21 +49,24 @@ function checkWeights(weights: PlacementPolicy['weights']): void {
   const validParts = Object.keys(DEFAULT_WEIGHTS)
   for (const [part, weight] of Object.entries(weights)) {
     if (!validParts.includes(part)) {
-      refuse(`unknown score component "${part}"; use one of ${validParts.join(', ')}`)
+      refuseInvalid(`unknown score component "${part}"; use one of ${validParts.join(', ')}`)
     }
 
-    if (!Number.isFinite(weight)) refuse(`weight of "${part}" is ${weight}, it must be finite`)
-    if (weight < 0) refuse(`weight of "${part}" is ${weight}, it must not be negative`)
+    if (!Number.isFinite(weight)) {
+      refuseInvalid(`weight of "${part}" is ${weight}, it must be finite`)
+    }
+
+    if (weight < 0) refuseInvalid(`weight of "${part}" is ${weight}, it must not be negative`)
 
     if (weight > MAX_WEIGHT) {
-      refuse(`weight of "${part}" is ${weight}, at most ${MAX_WEIGHT} is possible`)
+      refuseInvalid(`weight of "${part}" is ${weight}, at most ${MAX_WEIGHT} is possible`)
     }
   }
 }
 
 function checkGuarantees({ guarantees }: PlacementPolicy): void {
   if (guarantees.length > MAX_GUARANTEES) {
-    refuse(`${guarantees.length} guarantees, at most ${MAX_GUARANTEES} are possible`)
+    refuseInvalid(`${guarantees.length} guarantees, at most ${MAX_GUARANTEES} are possible`)
   }
 
   const usedLabels = new Set<string>()
@@ -71,7 +74,7 @@ function checkGuarantees({ guarantees }: PlacementPolicy): void {
     checkOneGuarantee(guarantee)
     const { failureDomain } = guarantee
     if (usedLabels.has(failureDomain)) {
-      refuse(`there are two guarantees about ${describeDomain(guarantee)}`)
+      refuseInvalid(`there are two guarantees about ${describeDomain(guarantee)}`)
     }
 
     usedLabels.add(failureDomain)
@@ -86,7 +89,9 @@ export function checkOneGuarantee(guarantee: Guarantee): void {
   if (Number.isInteger(losses) && losses >= 1 && losses <= MAX_LOSSES) return
 
   const domain = describeDomain(guarantee)
-  refuse(`the guarantee about ${domain} has ${losses} losses, 1 to ${MAX_LOSSES} are possible`)
+  refuseInvalid(
+    `the guarantee about ${domain} has ${losses} losses, 1 to ${MAX_LOSSES} are possible`,
+  )
 }
 
 function describeDomain({ failureDomain }: Guarantee): string {
@@ -101,23 +106,23 @@ export function checkLimits(limits: RebalanceLimits): void {
   const counts = { movesPerNode, movesPerDomain, bandwidthBytesPerSecond }
   for (const [name, count] of Object.entries(counts)) {
     if (!Number.isInteger(count) || count < 0) {
-      refuse(`${name} is ${count}, it must be a non-negative integer`)
+      refuseInvalid(`${name} is ${count}, it must be a non-negative integer`)
     }
   }
 
   if (windows.length > MAX_WINDOWS) {
-    refuse(`${windows.length} bandwidth windows, at most ${MAX_WINDOWS} are possible`)
+    refuseInvalid(`${windows.length} bandwidth windows, at most ${MAX_WINDOWS} are possible`)
   }
 
   for (const { bandwidthBytesPerSecond: bandwidth, endMinute, startMinute } of windows) {
     for (const minute of [startMinute, endMinute]) {
       if (!Number.isInteger(minute) || minute < 0 || minute >= MINUTES_PER_DAY) {
-        refuse(`minute of the day ${minute} is not between 0 and ${MINUTES_PER_DAY - 1}`)
+        refuseInvalid(`minute of the day ${minute} is not between 0 and ${MINUTES_PER_DAY - 1}`)
       }
     }
 
     if (!Number.isInteger(bandwidth) || bandwidth < 0) {
-      refuse(`bandwidth of a window is ${bandwidth}, it must be a non-negative integer`)
+      refuseInvalid(`bandwidth of a window is ${bandwidth}, it must be a non-negative integer`)
     }
   }
 }
@@ -126,10 +131,6 @@ function checkPercent(name: string, value: number | undefined, min: number, max:
   if (value === undefined) return
 
   if (!Number.isInteger(value) || value < min || value > max) {
-    refuse(`${name} is ${value}, it must be a whole number from ${min} to ${max}`)
+    refuseInvalid(`${name} is ${value}, it must be a whole number from ${min} to ${max}`)
   }
-}
-
-function refuse(message: string): never {
-  throw new KeelsonError('INVALID_ARGUMENT', message)
 }

@@ -102,3 +102,8 @@ export function isNearReserve(
 export function poolDiskHealth({ status }: StoragePool): Condition | undefined {
   return status.conditions.find(({ type }) => type === SOUND_CONDITION)
 }
+
+/** "node/pool", or only the node if no pool is involved. */
+export function placeName(node: string, pool: string): string {
+  return pool === '' ? node : `${node}/${pool}`
+}

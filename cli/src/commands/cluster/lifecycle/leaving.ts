@@ -1,9 +1,9 @@
 /** Checks and removes a server of a running control plane. */
 import { ClusterServiceService, NodePhase } from '@keelson/shared/api'
 import { errorChain, ifFound, KeelsonError } from '@keelson/shared/errors'
+import { endpointOf } from '@keelson/shared/model'
 import {
   API_PORT,
-  endpointOf,
   orRetry,
   refuseKubernetesNode,
   removeServer,

@@ -4,9 +4,9 @@ import { resolve } from 'node:path'
 import { ClusterServiceService } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
 import { exists } from '@keelson/shared/exec'
+import { endpointOf } from '@keelson/shared/model'
 import {
   API_PORT,
-  endpointOf,
   findRelease,
   installStateBackups,
   recordNode,

@@ -8,6 +8,7 @@ import {
   type RebalancePlan,
   rebalancePhaseToJSON,
 } from '@keelson/shared/api'
+import { placeName } from '@keelson/shared/model'
 import {
   type Column,
   describe,
@@ -22,17 +23,13 @@ const moveColumns: readonly Column<Move>[] = [
   { title: 'NO', cell: ({ number }) => String(number), right: true },
   { title: 'KIND', cell: ({ kind }) => enumLabel(moveKindToJSON(kind), 'MOVE_KIND_') },
   { title: 'SUBJECT', cell: ({ subject }) => subject },
-  { title: 'FROM', cell: ({ fromNode, fromPool }) => place(fromNode, fromPool) },
-  { title: 'TO', cell: ({ toNode, toPool }) => place(toNode, toPool) },
+  { title: 'FROM', cell: ({ fromNode, fromPool }) => placeName(fromNode, fromPool) },
+  { title: 'TO', cell: ({ toNode, toPool }) => placeName(toNode, toPool) },
   { title: 'COPIES', cell: ({ copiedBytes }) => size(copiedBytes), right: true },
   { title: 'GAIN', cell: ({ gain }) => gain.toFixed(4), right: true },
   { title: 'AFTER', cell: ({ after }) => after.join(',') },
   { title: 'REASON', cell: ({ reason }) => reason, wide: true },
 ]
-
-function place(node: string, pool: string): string {
-  return pool === '' ? node : `${node}/${pool}`
-}
 
 /** A plan: its moves in order, and what they come to. */
 export function planView(plan: RebalancePlan, json: unknown): View {

@@ -1,5 +1,5 @@
 /** Chooses a node's system disk and installer, or says why Talos cannot be installed. Pure. */
-import { KeelsonError } from '@keelson/shared/errors'
+import { refusePrecondition } from '@keelson/shared/errors'
 import { formatSize, type PhysicalDisk } from '@keelson/shared/model'
 import {
   chooseInstaller,
@@ -43,13 +43,18 @@ export function planInstallation(
 
   for (const { value } of valuesFor(node.host, choices.poolDisk)) {
     const pooled = findDisk(node, value)
-    if (pooled === disk) refuse(`${value} cannot be both the system disk and a pool disk`)
-    if (pooled.usage) refuse(`the pool disk ${describe(pooled)} is not empty; wipe it, or omit it`)
+    if (pooled === disk) {
+      refusePrecondition(`${value} cannot be both the system disk and a pool disk`)
+    }
+
+    if (pooled.usage) {
+      refusePrecondition(`the pool disk ${describe(pooled)} is not empty; wipe it, or omit it`)
+    }
   }
 
   const installer = installerFor(node.machine, choices.image, needsDrbd, erases)
   if (installer.version.minor > NEWEST_MINOR) {
-    refuse(`boot Talos 1.${NEWEST_MINOR} or earlier, and use talos upgrade afterward`)
+    refusePrecondition(`boot Talos 1.${NEWEST_MINOR} or earlier, and use talos upgrade afterward`)
   }
 
   return { disk: `/dev/${disk.kernelName}`, description: describe(disk), erases, installer }
@@ -57,23 +62,26 @@ export function planInstallation(
 
 function chooseSystemDisk(node: UnconfiguredNode, { systemDisk }: Choices): PhysicalDisk {
   const [named, ...others] = valuesFor(node.host, systemDisk)
-  if (others.length > 0) refuse('--system-disk names more than one of its disks')
+  if (others.length > 0) refusePrecondition('--system-disk names more than one of its disks')
 
   const installed = node.disks.find(({ usage }) => usage === 'OS')
   if (installed && (!named || findDisk(node, named.value) === installed)) return installed
-  if (installed) refuse(`Talos is already on ${describe(installed)}; name that disk, or wipe it`)
+
+  if (installed) {
+    refusePrecondition(`Talos is already on ${describe(installed)}; name that disk, or wipe it`)
+  }
 
   // Talos does not recognize every kind of data, so no disk is safe to choose for the operator.
-  if (!named) refuse(`name the disk to erase with --system-disk; ${listDisks(node)}`)
+  if (!named) refusePrecondition(`name the disk to erase with --system-disk; ${listDisks(node)}`)
 
   const disk = findDisk(node, named.value)
   if (disk.readOnly || (disk.sizeBytes ?? 0) < MIN_SYSTEM_DISK_BYTES) {
-    refuse(`Talos needs a writable disk of at least 10 GiB, not ${describe(disk)}`)
+    refusePrecondition(`Talos needs a writable disk of at least 10 GiB, not ${describe(disk)}`)
   }
 
   // The same device name can be a data disk on one of the nodes.
   if (disk.usage && !named.node) {
-    refuse(
+    refusePrecondition(
       `${describe(disk)} has data; to erase it, pass --system-disk ${node.host}=${named.value}`,
     )
   }
@@ -92,7 +100,9 @@ function installerFor(
   // The default schematic would drop the boot image's other extensions, such as a NIC's firmware.
   const canAddDrbd = runsInstaller && (image !== undefined || machine.extensions.length === 0)
   if (lacksDrbd && !canAddDrbd) {
-    refuse('its image lacks siderolabs/drbd; boot one from keelson talos schematic render')
+    refusePrecondition(
+      'its image lacks siderolabs/drbd; boot one from keelson talos schematic render',
+    )
   }
 
   const schematic = lacksDrbd ? schematicOf(['siderolabs/drbd']).id : undefined
@@ -104,7 +114,7 @@ function findDisk(node: UnconfiguredNode, path: string): PhysicalDisk {
     ({ kernelName, links }) => path === `/dev/${kernelName}` || links.includes(path),
   )
 
-  return disk ?? refuse(`it has no disk ${path}; ${listDisks(node)}`)
+  return disk ?? refusePrecondition(`it has no disk ${path}; ${listDisks(node)}`)
 }
 
 function listDisks({ disks }: UnconfiguredNode): string {
@@ -114,8 +124,4 @@ function listDisks({ disks }: UnconfiguredNode): string {
 function describe({ kernelName, model, signature, sizeBytes = 0, usage }: PhysicalDisk): string {
   const facts = [formatSize(sizeBytes), model, signature || usage].filter(Boolean)
   return `/dev/${kernelName} (${facts.join(', ')})`
-}
-
-function refuse(problem: string): never {
-  throw new KeelsonError('FAILED_PRECONDITION', problem)
 }

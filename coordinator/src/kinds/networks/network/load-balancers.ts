@@ -4,6 +4,7 @@ import { takesTraffic } from '@keelson/shared/copies'
 import { assert } from '@keelson/shared/errors'
 import { parseIpAddress } from '@keelson/shared/ip'
 import type { LoadBalancerMachine } from '@keelson/shared/model'
+import { endpointOf } from '@keelson/shared/model'
 import type { BalancedPortSpec, BalancerSpec } from '@keelson/shared/node-items'
 import type { NetworkAllocations, StateView } from '../../../state/index.ts'
 import { failedBackends } from './health-checks.ts'
@@ -54,7 +55,10 @@ function findVms(
       if (address === undefined || found.has(port.machine) || !isMember(port)) continue
       if (!takesTraffic(port.labels)) continue
 
-      const deaf = spec.ports.filter(({ targetPort }) => silent.has(endOf(address, targetPort)))
+      const deaf = spec.ports.filter(({ targetPort }) =>
+        silent.has(endpointOf(address, targetPort)),
+      )
+
       const at = deaf.map(({ targetPort }) => targetPort).join(', ')
       const message = port.isUp ? at && `health check fails on ${at}` : DOWN
       found.set(port.machine, { name: port.machine, address, message, isRunning: port.isUp })
@@ -62,11 +66,6 @@ function findVms(
   }
 
   return [...found.values()].sort((a, b) => (a.name < b.name ? -1 : 1))
-}
-
-/** Formats an endpoint as nodes do. */
-function endOf(address: string, port: number): string {
-  return `${address.includes(':') ? `[${address}]` : address}:${port}`
 }
 
 /** The desired state of a router's load balancers. */
@@ -85,7 +84,7 @@ export function desiredLoadBalancers(
       const up = backendVms(state, balancer).filter(({ isRunning }) => isRunning)
       const ports = spec.ports.map(({ port, protocol, targetPort }): BalancedPortSpec => {
         assert(protocol === 'Tcp' || protocol === 'Udp', 'admission allows only TCP and UDP')
-        const targets = up.map(({ address }) => endOf(address, targetPort))
+        const targets = up.map(({ address }) => endpointOf(address, targetPort))
         const isAsked = (end: string) => spec.unchecked || !silent.has(end)
         return { protocol, port, targets: targets.filter(isAsked) }
       })

@@ -12,7 +12,7 @@ import {
   type Volume,
 } from '@keelson/shared/model'
 import { preemptOperations, startOperation } from '../../../operations/index.ts'
-import { demandOfVolume, volumeWarnings } from '../../../placement/index.ts'
+import { demandOfVolume, summaryReport, volumeWarnings } from '../../../placement/index.ts'
 import { createDraft, type Draft, type StateView } from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
 import { findVolume, isOnline } from '../../common/lookup.ts'
@@ -28,12 +28,7 @@ import {
 import { describeAttachedUse } from './busy.ts'
 import { warnOfLostEncryption } from './encryption.ts'
 import { findMovableReplica } from './move-source.ts'
-import {
-  type MoveRequest,
-  placeMovedReplica,
-  summaryReport,
-  type TargetNeeds,
-} from './move-target.ts'
+import { type MoveRequest, placeMovedReplica, type TargetNeeds } from './move-target.ts'
 import { moveHeldVms, requireOfflineMove, vmNeeds } from './offline-move.ts'
 import { dataReplicas } from './preconditions.ts'
 import { requireCurrentReplica } from './proof.ts'

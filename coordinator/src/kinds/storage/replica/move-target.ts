@@ -79,22 +79,6 @@ export function placeAddedReplica(
 
 const nodeOf = ({ node }: Replica): string => node
 
-/** A placement report with only a summary line, for a decision that did not rank any pools. */
-export function summaryReport(state: StateView, subject: string, summary: string): PlacementReport {
-  return {
-    subject,
-    placeable: true,
-    summary,
-    // The details of the search for a pool stay empty.
-    replicasRequested: 0,
-    nodes: [],
-    funnel: [],
-    closestMiss: '',
-    suggestedFix: '',
-    resourceVersion: state.revision,
-  }
-}
-
 function placementError(message: string): KeelsonError {
   return new KeelsonError('RESOURCE_EXHAUSTED', message, { reason: 'not-placeable' })
 }
