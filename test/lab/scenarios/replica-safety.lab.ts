@@ -73,7 +73,7 @@ it("refuses a second writer if the first writer's node never acknowledged its de
   await keelson('volume delete silent')
 })
 
-it('keeps the only current replica until a move has copied its writes', async () => {
+it('keeps the only current replica until other replicas have its writes', async () => {
   const { cluster, keelson, lab } = storage
   await keelson('volume create alone --size 16MiB --class pair')
 
@@ -88,13 +88,14 @@ it('keeps the only current replica until a move has copied its writes', async ()
     isolate(lab, current)
   })
 
-  await keelson('volume detach alone')
-  const removal = `volume replica remove alone --node ${current} --no-wait`
-  expect(await refusalOf(removal)).toContain('it is the sole copy')
+  await cluster.untilVolume('alone', connectedTo(current, false))
+  const move = `volume replica migrate alone --node ${current} --to ${spare} --no-wait`
+  expect(await refusalOf(move)).toContain('has no other replica that is Ready')
 
-  // The empty target reaches only the stale replica. Their two disks must prove nothing.
-  await keelson(`volume replica migrate alone --node ${current} --to ${spare} --no-wait`)
+  // The empty replica reaches only the stale one. Their two disks must prove nothing.
+  await keelson(`volume replica add alone --node ${spare} --no-wait`)
   await cluster.untilVolume('alone', connectedTo(spare, true))
+  await keelson('volume detach alone')
 
   const attachStale = `volume attach alone --node ${stale} --no-wait`
   const reason = `${current} may have writes that ${stale} lacks`
@@ -104,11 +105,10 @@ it('keeps the only current replica until a move has copied its writes', async ()
   })
 
   rejoin(lab, current)
-  const moved = await cluster.untilVolume(
-    'alone',
-    (found) => !found.status.move && isRedundant(found),
-  )
+  await cluster.untilVolume('alone', isRedundant)
+  await expect.poll(() => keelson(`volume replica remove alone --node ${current}`)).toBeDefined()
 
+  const moved = await cluster.untilVolume('alone', isRedundant)
   expect(diskfulNodes(moved).sort()).toEqual([stale, spare].sort())
 
   await storage.takeOver('alone', spare)
