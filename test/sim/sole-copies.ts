@@ -17,11 +17,13 @@ export function watchSoleCopies(world: World): void {
 
     function allowsOneDisk(store: MemoryDisk): boolean | undefined {
       const volume = committedVolume(store, uid)
+      if (volume?.meta.deletionRequestedAt !== undefined) return true
+
       const grants = volume?.status.soleCopies ?? []
       return volume && (volume.spec.replicas < 2 || grants.some((grant) => grant.node === node))
     }
 
-    // Content without a record wants no replicas. A restore discards grants that were committed.
+    // Deleted content wants no replicas. A restore discards grants that were committed.
     if (allowsOneDisk(world.disk) !== false) return
     if (world.diskBeforeRestore && allowsOneDisk(world.diskBeforeRestore)) return
 
