@@ -57,6 +57,24 @@ describe.each([8, 9] as const)('DRBD %i', (drbd) => {
     }))
 })
 
+it('makes the survivor of DRBD 8.4 Ready if it has booted without a peer that is then deleted', () =>
+  runScenario({ drbd: 8 }, async (scenario) => {
+    const { faults, run, until, wait } = scenario
+    const [survivor = '', dead = ''] = await startWriter(scenario, 2)
+    await run('DetachVolume', { volume: 'v', node: survivor })
+    await wait(3_000)
+
+    faults.powerOff(survivor)
+    faults.destroy(dead)
+    await wait(15_000)
+    faults.repair((nodes) => nodes.includes(survivor))
+    await until(() => kernelOf(scenario, survivor)?.disk === 'Consistent')
+
+    await run('LoseNode', { node: dead, acceptDataLoss: false })
+    await expectRepaired(scenario)
+    expect(completeDisks(scenario)).toHaveLength(2)
+  }))
+
 it('resyncs the writes that a retired replica has missed when it rejoins', () =>
   runScenario({}, async (scenario) => {
     const { faults, run, until, wait } = scenario

@@ -114,6 +114,7 @@ export function planResourceStep(input: ResourcePlanInput): PendingResourceStep 
     planSyncRestart(input) ??
     planFirstSync(input) ??
     planClearOutdated(input) ??
+    planLastReplica(input) ??
     planResize(input) ??
     planPromotion(input) ??
     planResend(input) ??
@@ -450,6 +451,19 @@ function planFirstSync({
   const areAllEmpty = peers.every((peer) => peer && isLinked(peer) && peer.disk === 'Inconsistent')
   if (!areAllEmpty || peers.some((peer) => peer?.replication !== 'Established')) return undefined
   return { step: 'firstSync', text: 'has not started its initial sync' }
+}
+
+/** DRBD 8.4 keeps a disk Consistent until it hears from its peer, even if that peer is removed. */
+function planLastReplica({
+  config,
+  kernel,
+  isDue,
+}: ResourcePlanInput): PendingResourceStep | undefined {
+  const isIdle = kernel?.role === 'Secondary' && !config.replication.primary
+  if (!isIdle || kernel.device?.disk !== 'Consistent') return undefined
+  if (config.replication.peers.length > 0 || !isDue('clearOutdated')) return undefined
+
+  return { step: 'clearOutdated', text: 'is Consistent, but has no peer to wait for' }
 }
 
 /**

@@ -528,6 +528,7 @@ function clearOutdated(resource: FakeResourceContext): boolean {
   const data = attachedMetadataOf(member)!
   beginGeneration(data, fabric.rng.hex(8))
   data.state = 'UpToDate'
+  member.isUnproven = false
 
   applyRole(resource, member, { primary: false })
   return DONE
