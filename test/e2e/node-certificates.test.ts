@@ -42,7 +42,19 @@ let coordinator: Coordinator
 let cluster: Services['cluster']
 /** TLS uses the real time, so certificates that are to expire are issued in the past. */
 let behindMs: number
-const clock: Clock = { ...systemClock, now: () => Date.now() - behindMs }
+const clock: Clock = {
+  ...systemClock,
+  now: () => Date.now() - behindMs,
+  // Periodic work waits for the present, or the server would get an expired certificate too.
+  after(delayMs, callback) {
+    let timer = systemClock.after(delayMs, function fire() {
+      if (behindMs > 0 && delayMs >= 1_000) timer = systemClock.after(100, fire)
+      else callback()
+    })
+
+    return { cancel: () => timer.cancel() }
+  },
+}
 
 beforeEach(async () => {
   cleanup = new AsyncDisposableStack()
