@@ -34,7 +34,9 @@ export function requiredCopies(state: StateView, volume: Volume, node: string): 
   if (soleCopies.some((copy) => copy.node === node && copy.stage === 'Alone')) return undefined
 
   // A writer of such a volume has the grant above, unless it has yet to be proven current.
-  const isWriting = writers.some((writer) => writer.node === node && writer.stage === 'Attached')
+  // One that is detaching may still have writes in flight.
+  const stage = writers.find((writer) => writer.node === node)?.stage
+  const isWriting = stage === 'Attached' || stage === 'Detaching'
   if (writesAloneByDesign(state, volume) && !isWriting) return undefined
 
   // Two primaries must not be able to continue apart, as they could with two of four disks each.
