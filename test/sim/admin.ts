@@ -12,7 +12,7 @@ import { KeelsonError } from '@keelson/shared/errors'
 import { storageNameOf } from '@keelson/shared/model'
 import { sleep } from '@keelson/shared/runtime'
 import { trackConsent } from './consent.ts'
-import { specOf } from './machines.ts'
+import { type DiskOptions, specOf } from './machines.ts'
 import type { Mounts } from './mounts.ts'
 import type { World } from './world.ts'
 
@@ -25,6 +25,8 @@ export interface VolumeLayout {
   /** Default: the scheduler chooses. */
   readonly nodes?: readonly string[]
   readonly tenant?: string
+  /** Default: none. */
+  readonly storageClass?: string
   /** Default: 1 GiB, which syncs in one second. */
   readonly sizeBytes?: number
 }
@@ -37,7 +39,7 @@ export interface Admin {
   sendCommand(build: (admission: Admission) => Command): Answer
   createVolume(name: string, layout: VolumeLayout): Answer
   /** Creates a running VM with the volume "NAME-root", which may be restricted to `nodes`. */
-  createVm(name: string, replicas: number, nodes?: readonly string[]): Answer
+  createVm(name: string, replicas: number, nodes?: readonly string[], disks?: DiskOptions): Answer
   /** Resolves when the next command is accepted. */
   nextCommand(): Promise<Command>
 }
@@ -101,22 +103,22 @@ export function createAdmin(world: World, mounts: Mounts): Admin {
     sendCommand,
     nextCommand: () => next.promise,
     send: (type, fields) => sendCommand((admission) => admission.plain(type, ACTOR, fields)),
-    createVolume(name, { nodes = [], replicas, sizeBytes = GIB, tenant = '' }) {
+    createVolume(name, { nodes = [], replicas, sizeBytes = GIB, storageClass = '', tenant = '' }) {
       const named = { name, labels: {}, dryRun: false, tenant }
       const spec = {
         sizeBytes,
         replicas,
         nodes,
-        storageClass: '',
+        storageClass,
         pool: '',
         sourceSnapshot: '',
       }
 
       return sendCommand((admission) => createVolumeCommand(admission, ACTOR, named, spec))
     },
-    createVm(name, replicas, nodes) {
+    createVm(name, replicas, nodes, disks) {
       const named = { name, labels: {}, dryRun: false }
-      const spec = specOf(GIB, replicas, nodes)
+      const spec = specOf(GIB, replicas, nodes, disks)
       return sendCommand((admission) => createVirtualMachineCommand(admission, ACTOR, named, spec))
     },
   }

@@ -81,13 +81,21 @@ function volumeOf(machine: string): string {
   return `${machine}-root`
 }
 
-/** A VM with one new disk, "NAME-root". */
+/** What else a new VM's disks have. */
+export interface DiskOptions {
+  readonly storageClass?: string
+  /** Adds a second disk, "NAME-data". */
+  readonly hasDataDisk?: boolean
+}
+
+/** A VM with the new disk "NAME-root". */
 export function specOf(
   memoryBytes: number,
   replicas: number,
   nodes: readonly string[] = [],
+  { hasDataDisk = false, storageClass = '' }: DiskOptions = {},
 ): VirtualMachineSpec {
-  const volume = { storageClass: '', pool: '', nodes, sourceSnapshot: '' }
+  const volume = { storageClass, pool: '', nodes, sourceSnapshot: '' }
   const newVolume = { name: '', keep: false, spec: { sizeBytes: GIB, replicas, ...volume } }
   return {
     runPolicy: 'Always',
@@ -106,14 +114,12 @@ export function specOf(
       headless: false,
     },
     rules: NO_RULES,
-    disks: [
-      {
-        name: 'root',
-        bus: 'Virtio',
-        readOnly: false,
-        source: { type: 'NewVolume', newVolume },
-      },
-    ],
+    disks: (hasDataDisk ? ['root', 'data'] : ['root']).map((name) => ({
+      name,
+      bus: 'Virtio',
+      readOnly: false,
+      source: { type: 'NewVolume', newVolume },
+    })),
     interfaces: [],
     volumeLocality: 'Preferred',
     evictionPolicy: 'Migrate',

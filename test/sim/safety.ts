@@ -2,9 +2,11 @@
  * The safety checks that run after every step of the clock. They look at disks, devices and guests,
  * and never ask the coordinator.
  */
+
 import { type Copy, copiesOf } from './copies.ts'
 import type { Device } from './devices.ts'
 import { missingWrites, type WriteHistory } from './journal.ts'
+import { watchLocalAccess } from './local-access.ts'
 import type { Mounts } from './mounts.ts'
 import { watchSoleCopies } from './sole-copies.ts'
 import type { World } from './world.ts'
@@ -15,6 +17,7 @@ export { copiesOf }
 export function watchSafety(world: World, mounts: Mounts): void {
   const checkDurability = createDurabilityCheck(world)
   watchSoleCopies(world)
+  watchLocalAccess(world)
 
   world.clock.afterEachStep(() => {
     checkOneGuest(world)

@@ -2,11 +2,13 @@
  * Runs a scripted sequence of commands and faults under the simulation's safety checks. Any change
  * to the code gives a seed another history, so a failure is kept as a scenario instead.
  */
+
 import type { Command, CommandFields } from '@keelson/coordinator/kinds'
 import type { StateView } from '@keelson/coordinator/state'
 import { DEFAULT_LIMITS } from '../../coordinator/src/server/terms.ts'
 import type { Answer, VolumeLayout } from './admin.ts'
 import { type Cluster, startCluster } from './cluster.ts'
+import type { DiskOptions } from './machines.ts'
 import type { WorldOptions } from './world.ts'
 
 /** A cluster whose clock runs only during these calls. Each throws once a safety check fails. */
@@ -20,7 +22,12 @@ export interface Scenario extends Cluster {
   /** Waits until the volume is Ready. */
   createVolume(name: string, layout: VolumeLayout): Promise<void>
   /** Waits until the guest writes to its volume "NAME-root", and returns its node. */
-  createVm(name: string, replicas: number, nodes?: readonly string[]): Promise<string>
+  createVm(
+    name: string,
+    replicas: number,
+    nodes?: readonly string[],
+    disks?: DiskOptions,
+  ): Promise<string>
   wait(durationMs: number): Promise<void>
   /** Returns the time that it took in milliseconds. Throws after five minutes. */
   until(condition: () => unknown, stepMs?: number): Promise<number>
@@ -92,8 +99,8 @@ function createScenario(cluster: Cluster): Scenario {
       await requireAccepted(admin.createVolume(name, layout))
       await untilReady(name)
     },
-    async createVm(name, replicas, nodes) {
-      await requireAccepted(admin.createVm(name, replicas, nodes))
+    async createVm(name, replicas, nodes, disks) {
+      await requireAccepted(admin.createVm(name, replicas, nodes, disks))
       await until(() => cluster.isWriting(name))
       await untilReady(`${name}-root`)
       return cluster.guestsOf(name)[0]!

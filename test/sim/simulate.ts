@@ -7,6 +7,7 @@ import { checkLosses, checkWorld } from './checks.ts'
 import { runEngine } from './engine.ts'
 import { confirmOff, heal, type Loss, loseSnapshots, runFaults } from './faults.ts'
 import { runUntilIdle } from './idle.ts'
+import { remoteClassCommand, watchLocalAccess } from './local-access.ts'
 import { deleteLostNode, destroyNode } from './node-loss.ts'
 import { checkRecovery, watchReplicaRemovals } from './node-loss-checks.ts'
 import { type Expectations, request } from './request.ts'
@@ -58,9 +59,13 @@ export async function simulate(seed: number, chaosMs = CHAOS_MS): Promise<Verdic
   }
 
   watchSoleCopies(world)
+  watchLocalAccess(world)
 
   const users = createUsers(world)
-  const setUp = setUpWorld(world)
+  const setUp = setUpWorld(world).then(() =>
+    request(world, ({ admission }) => remoteClassCommand(admission)),
+  )
+
   setUp.catch(fail)
   await world.clock.run(SETUP_MS)
 

@@ -2,9 +2,11 @@
  * Decides whether a volume may wait for a broken node. It asks the disks and the kernels. Of the
  * record it reads only the members, the sole copies and the retired nodes, as the API shows them.
  */
+
 import { contentUidOf, isDiskful, type Volume } from '@keelson/shared/model'
 import { committedVolume } from './committed.ts'
 import { nodesWithAllWrites } from './copies.ts'
+import { isInRemoteClass } from './local-access.ts'
 import type { World } from './world.ts'
 
 /** Whether the node has data of the volume, and no replica that stays elsewhere has every write. */
@@ -33,9 +35,14 @@ export function mayHaveOnlyCopy(world: World, volume: Volume, node: string): boo
     return true
   }
 
-  // A diskless writer may have reached only this node. A write on two disks may be on this one
-  // and on a retired one, which no longer connects.
-  return soleCopies.some(({ remote }) => remote) || retiredNodes.some((other) => other !== node)
+  // A diskless writer, which needs a class that allows it, or an unknown one may have reached only
+  // this node. A write on two disks may be on this one and on a retired one, which no longer
+  // connects.
+  const isAnywhere = soleCopies.some(
+    (grant) => grant.remote && (grant.node === '' || isInRemoteClass(world, record)),
+  )
+
+  return isAnywhere || retiredNodes.some((other) => other !== node)
 }
 
 /** Whether the node could write without its peers, so that only fencing proves it has stopped. */

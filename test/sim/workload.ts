@@ -17,6 +17,7 @@ import {
 import { EVICTS_LABEL, type Move } from '@keelson/shared/model'
 import { type Rng, sleep } from '@keelson/shared/runtime'
 import { useBridges } from './bridges.ts'
+import { drawClass } from './local-access.ts'
 import { useMachines } from './machines.ts'
 import { type Expectations, request } from './request.ts'
 import { useRouting } from './routing.ts'
@@ -251,7 +252,8 @@ async function create(world: World, expectations: Expectations, name: string): P
   const { rng } = world
   const sizeBytes = (1 + Math.floor(rng.next() * 8)) * GIB
   const replicas = 1 + Math.floor(rng.next() * 3)
-  const spec = { sizeBytes, replicas, storageClass: '', pool: '', nodes: [], sourceSnapshot: '' }
+  const storageClass = drawClass(world)
+  const spec = { sizeBytes, replicas, storageClass, pool: '', nodes: [], sourceSnapshot: '' }
   const named = { name, labels: {}, dryRun: false, tenant: '' }
   if (await request(world, ({ admission }) => createVolumeCommand(admission, ACTOR, named, spec))) {
     expectations.set(name, { kind: 'volume', name, state: 'present', sizeBytes })

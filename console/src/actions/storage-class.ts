@@ -74,6 +74,17 @@ const FORM: ResourceForm<StorageClass, GetStorageClassResponse> = {
         initial: spec?.failureDomainMode ?? 'PreferDifferent',
       },
       {
+        name: 'access',
+        label: 'Nodes that may use a volume',
+        kind: 'choice',
+        options: [
+          { value: 'Local', label: 'Only those with a replica' },
+          { value: 'Remote', label: 'Any, over the network' },
+        ],
+        hint: 'A failover from a node without a replica needs all replicas.',
+        initial: spec?.access ?? 'Local',
+      },
+      {
         name: 'filesystem',
         label: 'File system',
         kind: 'choice',
@@ -102,7 +113,7 @@ const FORM: ResourceForm<StorageClass, GetStorageClassResponse> = {
     ]
   },
   specOf: (
-    { bandwidth, domain, encrypted, filesystem, iops, mode, pool, replicas, selector },
+    { access, bandwidth, domain, encrypted, filesystem, iops, mode, pool, replicas, selector },
     current,
   ) => ({
     ...current?.spec,
@@ -112,6 +123,7 @@ const FORM: ResourceForm<StorageClass, GetStorageClassResponse> = {
     encrypted: encrypted ? true : null,
     failureDomain: domain,
     failureDomainMode: mode,
+    access: access === 'Remote' || current?.spec.access ? access : null,
     filesystem,
     vmDiskLimits:
       iops || bandwidth

@@ -28,6 +28,7 @@ export const Classes = resourcePage({
           .join(', ') || 'any',
     ],
     ['Failure domains', ({ spec }) => humanizeName(spec.failureDomainMode)],
+    ['Access', ({ spec }) => spec.access ?? 'Local'],
     ['File system', ({ spec }) => spec.filesystem || 'none'],
   ],
   create: CREATE_CLASS,

@@ -97,7 +97,7 @@ function simulatePlacement(
   const rules = placedRules(view)
   const vmRules: VmRules = {
     nodes: vm.request.nodes,
-    locality: demand.volumeLocality,
+    locality: vm.request.locality,
     failoverMode: failoverModeOf(view, demand, vm.volumes, 'Warn'),
     priority: 0,
   }

@@ -106,12 +106,16 @@ export interface VmRecord extends VirtualMachine {
   /** What its running guest is tied to. It differs from the reservation until the next start. */
   readonly binding?: VmBinding & { readonly node: string }
   readonly guestCpu?: GuestCpu
-  /** Set while its migration is still moving local disks to the target. */
+  /** Set while its migration is still moving disks or replicas to the target. */
   readonly diskMoves?: {
     readonly bandwidthBytesPerSecond: number
+    /** The volumes, each with the node whose replica moves. Absent for all single replicas. */
+    readonly sources?: readonly { readonly volume: string; readonly node: string }[]
+    /** The guest may restart on the target afterward. */
+    readonly allowsRestart?: boolean
     /** For the disks that have not started to move. */
     readonly reservedSpace?: readonly ReservedSpace[]
-    /** The storage migration that was started last. */
+    /** The storage migration or replica move that was started last. */
     readonly operation?: string
     /** Why the next one could not start. */
     readonly error?: string

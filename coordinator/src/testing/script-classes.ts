@@ -35,6 +35,7 @@ function specOf(flag: ScriptCommand['flag']): StorageClassSpec {
     failureDomain: longKey(flag('domain') ?? 'rack'),
     failureDomainMode: (flag('mode') ?? 'PreferDifferent') as FailureDomainMode,
     ...classReplication(flag),
+    ...(flag('access') === 'Remote' && { access: 'Remote' }),
     ...(flag('encrypted') === 'yes' && { encrypted: true }),
   }
 }

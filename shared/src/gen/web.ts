@@ -3817,6 +3817,7 @@ const StorageClassSpecShape: Shape = {
   filesystem: { maybe: '' },
   vmDiskLimits: { maybe: () => DiskLimitsShape },
   encrypted: { maybe: false },
+  access: { maybe: { after: 'VOLUME_ACCESS_' } },
 }
 
 const ReplicationPolicyShape: Shape = {

@@ -12,7 +12,9 @@ import type { Cluster } from '../cluster.ts'
 import { isSameContent } from '../copies.ts'
 import { findDevice, volumesOn } from '../devices.ts'
 import { missingWrites } from '../journal.ts'
+import { isInRemoteClass } from '../local-access.ts'
 import { hasOnlyCopy, mayHaveOnlyCopy, needsFencing } from '../waits.ts'
+import type { World } from '../world.ts'
 import type { Run } from './run.ts'
 
 type Waiter = VirtualMachine | Volume
@@ -40,7 +42,7 @@ export function checkFailover(
   // The record of a diskless writer never goes away, so its doubt needs no earlier fault.
   const mayWait = (volume: Volume): boolean =>
     hasOnlyCopy(world, volume, broken) ||
-    ((mayAwaitProof || hasRemoteWriter(volume)) && mayHaveOnlyCopy(world, volume, broken))
+    ((mayAwaitProof || hasRemoteWriter(world, volume)) && mayHaveOnlyCopy(world, volume, broken))
 
   function checkVm(vm: VirtualMachine): string[] {
     const { conditions } = vm.status
@@ -97,8 +99,9 @@ export async function fenceIfRequired(run: Cluster, broken: string): Promise<voi
   await run.admin.send('ConfirmNodeOff', { node: broken, why: 'powered off by hand' })
 }
 
-function hasRemoteWriter({ status }: Volume): boolean {
-  return (status.soleCopies ?? []).some(({ remote }) => remote)
+function hasRemoteWriter(world: World, volume: Volume): boolean {
+  const { soleCopies = [] } = volume.status
+  return isInRemoteClass(world, volume) && soleCopies.some(({ remote }) => remote)
 }
 
 function namesFencing(waiter: Waiter, node: string): boolean {

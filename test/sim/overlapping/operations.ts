@@ -60,9 +60,10 @@ export const OPERATIONS: Readonly<Record<OperationKind, Action>> = {
       toPool: '',
     })
   },
-  VolumeMigration({ admin, world }, { volume }) {
+  VolumeMigration({ admin, world }, { node, volume }) {
     const replicas = pick(world.rng, [1, 2, 3])
-    return admin.send('MigrateVolume', { volume, replicas, leaveSnapshots: true })
+    const nodes = replicas === 1 ? pick(world.rng, [[], [node]]) : []
+    return admin.send('MigrateVolume', { volume, replicas, nodes, leaveSnapshots: true })
   },
 
   Rebalance: rebalance,

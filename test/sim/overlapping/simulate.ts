@@ -1,7 +1,9 @@
 /** One seed with overlapping faults: a few volumes and VMs that are written all the time. */
+
 import { seededRng } from '@keelson/shared/runtime'
 import { startCluster } from '../cluster.ts'
 import type { Repair } from '../injector.ts'
+import { drawClass, remoteClassCommand } from '../local-access.ts'
 import type { Verdict } from '../simulate.ts'
 import {
   confirmDisklessDeletions,
@@ -153,9 +155,14 @@ async function createWorkloads(run: Run): Promise<void> {
   const replicas = (): number =>
     pick(world.rng, world.drbd === 8 ? [1, 2, 2, 2] : [1, 2, 2, 2, 2, 3, 3])
 
+  const disks = () => ({ storageClass: drawClass(world), hasDataDisk: world.rng.next() < 0.3 })
+
+  await admin.sendCommand(remoteClassCommand)
   const refusals = await Promise.all([
-    ...volumes.map((name) => admin.createVolume(name, { replicas: replicas() })),
-    ...vms.map((name) => admin.createVm(name, replicas())),
+    ...volumes.map((name) =>
+      admin.createVolume(name, { replicas: replicas(), storageClass: drawClass(world) }),
+    ),
+    ...vms.map((name) => admin.createVm(name, replicas(), [], disks())),
   ])
 
   for (const refusal of refusals) {

@@ -1,18 +1,15 @@
 /** Steps and questions that several scenarios share. The volume is "v" unless another is named. */
-import { createVirtualMachineCommand, createVolumeCommand } from '@keelson/coordinator/kinds'
-import type { StorageClassSpec, VolumeStatus } from '@keelson/shared/model'
+
+import type { VolumeStatus } from '@keelson/shared/model'
 import { expect } from 'vitest'
-import { createClassCommand } from '../../../coordinator/src/kinds/storage/class/fixture.ts'
-import { ACTOR, type Admin, GIB, type VolumeLayout } from '../admin.ts'
+import type { VolumeLayout } from '../admin.ts'
 import { nodesWithAllWrites } from '../copies.ts'
-import { specOf } from '../machines.ts'
+import { REMOTE_CLASS, remoteClassCommand } from '../local-access.ts'
 import { checkRepaired } from '../overlapping/liveness.ts'
 import type { Scenario } from '../scenario.ts'
 
 /** The fields of an ordinary attach, apart from its node. */
 export const ATTACH = { volume: 'v', sharedMs: 0, force: false }
-
-const REMOTE_CLASS = 'remote'
 
 /** The volume's record. */
 export function statusOf({ state }: Scenario, volume: string = 'v'): VolumeStatus {
@@ -83,22 +80,10 @@ export async function isolateWithGrant(scenario: Scenario, writer: string): Prom
 /** Creates "v" in a class that allows diskless writers. Returns the nodes as `nodesOf` does. */
 export async function createRemoteVolume(
   scenario: Scenario,
-  { nodes = [], replicas, sizeBytes = GIB }: VolumeLayout,
+  layout: VolumeLayout,
 ): Promise<string[]> {
-  const spec = {
-    sizeBytes,
-    replicas,
-    nodes,
-    storageClass: REMOTE_CLASS,
-    pool: '',
-    sourceSnapshot: '',
-  }
-
-  await createInRemoteClass(scenario, (admission) =>
-    createVolumeCommand(admission, ACTOR, named('v'), spec),
-  )
-
-  await scenario.until(() => statusOf(scenario).phase === 'Ready')
+  await createRemoteClass(scenario)
+  await scenario.createVolume('v', { ...layout, storageClass: REMOTE_CLASS })
   return nodesOf(scenario)
 }
 
@@ -110,22 +95,10 @@ export async function createRemoteVm(
   scenario: Scenario,
   nodes?: readonly string[],
 ): Promise<string[]> {
-  const { guestsOf, isWriting, until } = scenario
-  const local = specOf(GIB, 2, nodes)
-  const disks = local.disks.map((disk) => {
-    if (disk.source.type !== 'NewVolume') return disk
+  await createRemoteClass(scenario)
 
-    const { newVolume } = disk.source
-    const spec = { ...newVolume.spec, storageClass: REMOTE_CLASS }
-    return { ...disk, source: { ...disk.source, newVolume: { ...newVolume, spec } } }
-  })
-
-  await createInRemoteClass(scenario, (admission) =>
-    createVirtualMachineCommand(admission, ACTOR, named('web'), { ...local, disks }),
-  )
-
-  await until(() => isWriting('web') && statusOf(scenario, 'web-root').phase === 'Ready')
-  return [...new Set([...guestsOf('web'), ...nodesOf(scenario, 'web-root')])]
+  const node = await scenario.createVm('web', 2, nodes, { storageClass: REMOTE_CLASS })
+  return [...new Set([node, ...nodesOf(scenario, 'web-root')])]
 }
 
 /** Live-migrates "web", and waits until its guest writes there and the source has let go. */
@@ -137,27 +110,7 @@ export async function migrateVm(scenario: Scenario, toNode: string): Promise<voi
   expect([guestsOf('web'), isWriting('web')]).toEqual([[toNode], true])
 }
 
-function named(name: string) {
-  return { name, labels: {}, dryRun: false }
-}
-
-async function createInRemoteClass(
-  { admin, complete }: Scenario,
-  create: Parameters<Admin['sendCommand']>[0],
-): Promise<void> {
-  const spec: StorageClassSpec = {
-    replicas: 2,
-    pool: '',
-    poolKinds: [],
-    poolSelector: '',
-    failureDomain: '',
-    failureDomainMode: 'PreferDifferent',
-  }
-
-  const createClass: typeof create = (admission) =>
-    createClassCommand(admission, ACTOR, named(REMOTE_CLASS), spec)
-
-  for (const command of [createClass, create]) {
-    expect(await complete(admin.sendCommand(command))).toBeUndefined()
-  }
+/** Creates the class that allows diskless writers. */
+export async function createRemoteClass({ admin, complete }: Scenario): Promise<void> {
+  expect(await complete(admin.sendCommand(remoteClassCommand))).toBeUndefined()
 }

@@ -1,4 +1,5 @@
 /** `keelson class create`: create a storage class. */
+
 import {
   type CreateStorageClassRequest,
   CreateStorageClassResponse,
@@ -18,6 +19,7 @@ import {
   wholeNumber,
 } from '../../verb/index.ts'
 import { POOL_KINDS, poolKindValue } from '../pool/kind.ts'
+import { accessFlag, accessValue } from './access.ts'
 import { classKind, MODES, modeValue } from './kind.ts'
 import { diskLimitsFromFlags, limitFlags } from './limit.ts'
 import { replicationFlags, replicationPolicyFromFlags } from './replication.ts'
@@ -40,6 +42,7 @@ export const create = defineVerb({
       MODES,
       'how replicas are spread over failure domains (default: prefer-different)',
     ),
+    access: accessFlag,
     ...replicationFlags,
     filesystem: choice(['ext4', 'xfs'], 'file system to create on new volumes (default: none)'),
     ...limitFlags,
@@ -52,6 +55,7 @@ export const create = defineVerb({
     'class create safe --replicas 3 --quorum majority --on-no-quorum io-error --filesystem xfs',
     'class create bronze --replicas 2 --iops 500 --bandwidth 50MiB/s',
     'class create secure --replicas 2 --encrypted',
+    'class create shared --replicas 3 --access remote',
     'class create far --replicas 2 --protocol A --drbd-option net.ping-int=20',
     'class create zonal --replicas 2 --failure-domain topology.kubernetes.io/zone',
   ],
@@ -68,6 +72,7 @@ export const create = defineVerb({
         encrypted: flags.encrypted || undefined,
         failureDomain: flags.failureDomain ?? '',
         failureDomainMode: modeValue(flags.failureDomainMode),
+        access: accessValue(flags.access),
         replication: replicationPolicyFromFlags(flags),
         filesystem: flags.filesystem ?? '',
         vmDiskLimits: diskLimitsFromFlags(flags),

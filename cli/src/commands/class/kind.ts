@@ -1,4 +1,5 @@
 /** Defines the table columns and detail view of storage classes. */
+
 import {
   type DiskLimits,
   FailureDomainMode,
@@ -9,6 +10,7 @@ import { RACK_LABEL } from '@keelson/shared/model'
 import { count, size } from '../../output/index.ts'
 import { identityFields, type Kind, lifeFields, metaColumns } from '../../resource/index.ts'
 import { poolKindName } from '../pool/kind.ts'
+import { accessText } from './access.ts'
 import { policyFields } from './replication.ts'
 
 /** The modes as they are written on the command line. */
@@ -50,6 +52,7 @@ export const classKind: Kind<StorageClass> = {
       ['Pool selector', spec?.poolSelector ?? ''],
       ['Encryption', spec?.encrypted ? 'required' : ''],
       ['Failure domain', `${domain(item)} (${mode(item)})`],
+      ['Access', accessText(spec)],
       ...policyFields(spec?.replication),
       ['File system', spec?.filesystem || 'none'],
       ['VM disk limits', limitsText(spec?.vmDiskLimits)],

@@ -1,7 +1,8 @@
 /**
- * `keelson class update`: change the IOPS and bandwidth limits that a storage class puts on VM
- * disks.
+ * `keelson class update`: change a storage class's access, and the IOPS and bandwidth limits that it
+ * puts on VM disks.
  */
+
 import {
   type DiskLimits,
   StorageClassServiceService,
@@ -11,6 +12,7 @@ import { parseSizeInput } from '@keelson/shared/model'
 import { usageError } from '../../errors/index.ts'
 import { outcomeView, requireResponseField } from '../../resource/index.ts'
 import { argument, defineVerb, mutationFlags, valueFlag } from '../../verb/index.ts'
+import { accessFlag, accessValue } from './access.ts'
 import { limitsText } from './kind.ts'
 
 /** Each gives 0 for "none". */
@@ -44,31 +46,40 @@ export function diskLimitsFromFlags(
 /** `class update`. */
 export const limit = defineVerb({
   name: 'update',
-  summary: 'change the IOPS and bandwidth limits of VM disks in a class',
+  summary: 'change the access of a class, or the I/O limits of its VM disks',
   description:
     'Each disk is limited separately, with reads and writes counted together. Running VMs get ' +
-    'the new limits without a restart. An omitted limit is unchanged.',
+    'the new limits without a restart. An omitted limit is unchanged. A change of access ends ' +
+    'no attachment.',
   args: { name: argument('name of the class', 'class') },
-  flags: { ...limitFlags, ...mutationFlags },
+  flags: { access: accessFlag, ...limitFlags, ...mutationFlags },
   examples: [
     'class update bronze --iops 500 --bandwidth 50MiB/s',
     'class update bronze --iops none',
+    'class update bronze --access remote',
   ],
   async run({ args: { name }, flags, session }) {
-    if (!diskLimitsFromFlags(flags)) throw usageError('specify --iops or --bandwidth')
+    const changesLimits = diskLimitsFromFlags(flags) !== undefined
+    if (!changesLimits && !flags.access) throw usageError('specify --access, --iops or --bandwidth')
 
     const client = await session.client()
     const before = await client.call(StorageClassServiceService.getStorageClass, { name })
     const { meta, spec } = requireResponseField(before.storageClass, `class "${name}"`)
-    const vmDiskLimits = diskLimitsFromFlags(flags, spec?.vmDiskLimits)
+    const vmDiskLimits = diskLimitsFromFlags(flags, spec?.vmDiskLimits) ?? spec?.vmDiskLimits
+    const access = accessValue(flags.access) ?? spec?.access
     const response = await client.call(StorageClassServiceService.updateStorageClass, {
       name,
-      spec: { ...requireResponseField(spec, 'spec'), vmDiskLimits },
+      spec: { ...requireResponseField(spec, 'spec'), access, vmDiskLimits },
       expectedResourceVersion: meta?.resourceVersion ?? 0n,
       dryRun: flags.dryRun,
     })
 
-    const outcome = `${flags.dryRun ? 'would allow' : 'allows'} each VM disk ${limitsText(vmDiskLimits) || 'unlimited I/O'}`
+    const allowed = [
+      flags.access && `${flags.access} access`,
+      changesLimits && `each VM disk ${limitsText(vmDiskLimits) || 'unlimited I/O'}`,
+    ]
+
+    const outcome = `${flags.dryRun ? 'would allow' : 'allows'} ${allowed.filter(Boolean).join(', and ')}`
     await session.print(
       outcomeView(`class/${name}`, outcome, UpdateStorageClassResponse.toJSON(response)),
     )

@@ -5,7 +5,14 @@
 import { KeelsonError, type Reason } from '@keelson/shared/errors'
 import { isDiskful, needsLocalReplica, type Volume } from '@keelson/shared/model'
 import { findConflict } from '../../operations/index.ts'
-import { engineOf, type StateView, suspensionOf, type VmRecord } from '../../state/index.ts'
+import {
+  allowsRemoteAccess,
+  engineOf,
+  isDisklessWriter,
+  type StateView,
+  suspensionOf,
+  type VmRecord,
+} from '../../state/index.ts'
 import { assignmentRecordId } from './assignment.ts'
 import { isShutDown } from './lookup.ts'
 import { findPartialRestore } from './partial-restore.ts'
@@ -105,15 +112,18 @@ export function requireStartable(state: StateView, vm: VmRecord, problem = 'cann
 export function canReachVolume(
   state: StateView,
   { spec }: VmRecord,
-  { status }: Volume,
+  volume: Volume,
   node: string,
 ): boolean {
-  const replicas = status.replicas.filter((one) => isDiskful(one) && one.phase !== 'Deleting')
+  const replicas = volume.status.replicas.filter(
+    (one) => isDiskful(one) && one.phase !== 'Deleting',
+  )
   // For a lost volume, no other node would be any better.
   if (replicas.length === 0 || replicas.some((one) => one.node === node)) return true
 
   return (
     replicas.some(({ drbdNodeId }) => drbdNodeId !== undefined) &&
+    (allowsRemoteAccess(state, volume.spec.storageClass) || isDisklessWriter(volume, node)) &&
     spec.volumeLocality !== 'Required' &&
     !needsLocalReplica(state.nodes.get(node))
   )

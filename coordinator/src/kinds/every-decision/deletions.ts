@@ -22,7 +22,7 @@ import type { Decision } from '../common/command.ts'
 import { withStatus } from '../storage/replica/status.ts'
 import { whyOldVolumeIsKept } from '../vms/boot-disk/volumes.ts'
 import { volumesDeletedWithVm } from '../vms/vm/delete.ts'
-import { localVolumesOf } from '../vms/vm/local-disks.ts'
+import { pendingDiskMoves } from '../vms/vm/local-disks.ts'
 
 /** A volume that is deleted, or that leaves some of its pools. */
 interface Removal {
@@ -207,15 +207,14 @@ function byStorageMigration({ get }: After, operation: Operation): readonly Remo
   // After the switch, the temporary volume has the old replicas.
   if (!target || migration.stage === 'Cleaning') return []
 
-  return [
-    { volume, keeps: (replica) => hasReplicaAt(target, replica), gains: target.status.replicas },
-  ]
+  const stays = ({ node }: { node: string }) => !migration.isStaged || node !== migration.node
+  const gains = target.status.replicas.filter(stays)
+  return [{ volume, keeps: (replica) => stays(replica) && hasReplicaAt(target, replica), gains }]
 }
 
 function byVmMigration({ get, state }: After, operation: Operation): readonly Removal[] {
   const vm = get('virtualMachine', subjectName(operation))!
-  const following = vm.diskMoves ? localVolumesOf(state, vm) : []
-  return following.map(({ meta }) => leaves(meta.name, vm.status.node))
+  return pendingDiskMoves(state, vm).map(({ node, volume }) => leaves(volume, node))
 }
 
 function byBootChange({ get, state }: After, operation: Operation): readonly Removal[] {

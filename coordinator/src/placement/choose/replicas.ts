@@ -194,7 +194,7 @@ function viewOf(contents: ViewContents): VolumeView {
         const node = forced[count]!
         const lacksRequiredLabel = classOf[node]! < 0
 
-        // At most two nodes are forced: the VM's node and its failover node.
+        // Only the VM's node and its failover node can be the same.
         const isForcedTwice = count > 0 && node === forced[0]
         if (lacksRequiredLabel || isForcedTwice) return Infinity
 

@@ -338,8 +338,41 @@ function withReplicas(
     return baseCost < limit ? { node, failoverNode, pools: [], cost: baseCost } : null
   }
 
-  const replicas = placeVolumes(search, volumes, node, failoverNode, limit - baseCost)
-  return replicas && { node, failoverNode, pools: replicas.pools, cost: baseCost + replicas.cost }
+  const cheapest = placeVolumes(search, volumes, node, failoverNode, limit - baseCost)
+  if (!cheapest) return null
+
+  const { cost, pools } = onCommonNodes(search, cheapest, node, failoverNode)
+  return baseCost + cost < limit ? { node, failoverNode, pools, cost: baseCost + cost } : null
+}
+
+/**
+ * Puts the new volumes on the same nodes, if the request asks for that. Each volume in turn lends
+ * its nodes to the others. If none fits them all, the `cheapest` sets stay, at a penalty.
+ */
+function onCommonNodes(
+  { context: { costs, fleet }, request, shape: { volumes: views } }: Search,
+  cheapest: Replicas,
+  node: number,
+  failoverNode: number,
+): Replicas {
+  const { failoverMode, together } = request
+  if (!together) return cheapest
+
+  const required = failoverMode === 'Replica' ? [node, failoverNode] : [node]
+  const ownNodes = cheapest.pools.map((pools) => pools.map((pool) => fleet.poolNode[pool]!))
+  for (const nodes of together.length > 0 ? [together] : ownNodes) {
+    const shared = [...new Set([...required, ...nodes])]
+    const pools: number[][] = []
+    let cost = 0
+    for (const view of views) {
+      cost += view.complete(shared.slice(0, view.request.replicas), Infinity)
+      if (cost < Infinity) pools.push(poolsFound(view))
+    }
+
+    if (cost < Infinity && overfullPool(fleet, views, pools) === NO_POOL) return { pools, cost }
+  }
+
+  return { ...cheapest, cost: cheapest.cost + costs.locality }
 }
 
 interface Replicas {

@@ -68,6 +68,8 @@ export interface VmRequest {
   /** For each existing volume it uses: rows of the nodes with an up-to-date diskful replica. */
   readonly attached: readonly (readonly number[])[]
   readonly locality: Locality
+  /** If set, the new volumes should share their nodes, and use these node rows if there are any. */
+  readonly together?: readonly number[] | undefined
   readonly failoverMode: FailoverMode
   readonly numa: NumaRequest | undefined
   /** As in `VolumeRequest`. */

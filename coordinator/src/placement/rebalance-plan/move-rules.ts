@@ -1,15 +1,22 @@
 /** Derives the rebalance constraints of each VM and volume from its record. */
+
 import {
   isDiskful,
   isPersistentVolume,
   type VirtualMachine,
   type Volume,
 } from '@keelson/shared/model'
-import type { StateView } from '../../state/index.ts'
+import { type StateView, volumesWithLocalAccess } from '../../state/index.ts'
 import type { Fleet } from '../fleet/index.ts'
 import type { MoveRules } from '../rebalance-search/index.ts'
-import { type CompiledVm, type CompiledVolume, compileVm, compileVolume } from '../rules/index.ts'
-import { demandOfVm, demandOfVolume, type FleetView } from '../view/index.ts'
+import {
+  type CompiledVm,
+  type CompiledVolume,
+  compileVm,
+  compileVolume,
+  movableDemandOf,
+} from '../rules/index.ts'
+import { demandOfVolume, type FleetView } from '../view/index.ts'
 import { preferenceLimits } from './preferences.ts'
 
 /**
@@ -31,7 +38,7 @@ export function moveRules(view: FleetView): MoveRules {
     const record = state.virtualMachines.get(name)
     if (!record) return undefined
 
-    const compiled = compileVm(view, record.meta, demandOfVm(record), [])
+    const compiled = compileVm(view, record.meta, movableDemandOf(state, record), [])
     vmCache.set(name, compiled)
     return compiled
   }
@@ -57,7 +64,11 @@ export function moveRules(view: FleetView): MoveRules {
     locality(name) {
       // A running VM that prefers local replicas and has them must keep them.
       const locality = compiledVm(name)?.request.locality ?? 'Ignored'
-      return locality === 'Preferred' && usesLocalReplicas(state, name) ? 'Required' : locality
+      if (locality === 'Preferred' && usesLocalReplicas(state, name)) return 'Required'
+
+      // With local and remote volumes, the mask alone would let a replica leave the VM's node.
+      const disks = compiledVm(name)?.attached ?? []
+      return volumesWithLocalAccess(state, disks).length > 0 ? 'Required' : locality
     },
     failoverMode: (name) => compiledVm(name)?.request.failoverMode ?? 'None',
     // The allowed nodes of a workload with preferred affinities change as its peers move.

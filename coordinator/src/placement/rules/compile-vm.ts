@@ -7,7 +7,13 @@ import {
   needsLocalReplica,
   type VirtualMachineDemand,
 } from '@keelson/shared/model'
-import { replicationAddressProblem, replicationProfileOf } from '../../state/index.ts'
+import {
+  allowsRemoteAccess,
+  commonNodes,
+  replicationAddressProblem,
+  replicationProfileOf,
+  volumesWithLocalAccess,
+} from '../../state/index.ts'
 import type { NumaRequest, VmRequest } from '../fleet/index.ts'
 import { guaranteedLabels } from '../policy/index.ts'
 import type { PlacementSubject } from '../types.ts'
@@ -156,6 +162,7 @@ export function compileVm(
     // The nodes with an up-to-date replica, for each existing volume whose locality counts.
     attached: dataAccess.attached,
     locality: dataAccess.locality,
+    together: nodesToJoin(view, demand),
     // A VM that shares a replicated volume with another VM cannot fail over on its own.
     failoverMode: sharesVolume(view.state, name) ? 'None' : failoverModeOf(view, demand, volumes),
     numa: numaRequest(compute, cpuOvercommitPercent),
@@ -236,17 +243,17 @@ interface LocalityRules {
  */
 function localityRules(
   view: FleetView,
-  { volumeLocality, volumes: existingVolumes }: VirtualMachineDemand,
+  demand: VirtualMachineDemand,
   newVolumes: readonly CompiledVolume[],
   weight: number,
 ): LocalityRules {
-  const attached = existingVolumes.map((volume) => upToDateNodes(view, volume))
+  const { volumeLocality } = demand
+  const attached = demand.volumes.map((volume) => upToDateNodes(view, volume))
 
   // New volumes must be local, whatever the VM requests, if they may be unreachable from other
-  // nodes: a volume has a single replica, or some node cannot be a diskless DRBD client.
+  // nodes: a volume has a single replica, or no diskless DRBD client can be relied on.
   const mustRunWithNewVolumes =
-    newVolumes.some(({ replicas }) => replicas === 1) ||
-    (newVolumes.length > 0 && anyNodeNeedsLocalReplica(view))
+    newVolumes.some(({ replicas }) => replicas === 1) || needsNewReplicas(view, demand)
   if (!mustRunWithNewVolumes || volumeLocality === 'Required') {
     return { attached, locality: volumeLocality, preferences: [] }
   }
@@ -262,9 +269,25 @@ function localityRules(
   return { attached: [], locality: 'Required', preferences }
 }
 
-/** Whether any node can attach only volumes that have a replica there. */
-function anyNodeNeedsLocalReplica({ nodes }: FleetView): boolean {
-  return nodes.some(needsLocalReplica)
+/** Whether a class or a node's DRBD ties the VM to the replicas of its new volumes. */
+function needsNewReplicas(view: FleetView, demand: VirtualMachineDemand): boolean {
+  if (demand.newVolumes.length === 0) return false
+  return createsLocalVolume(view, demand) || view.nodes.some(needsLocalReplica)
+}
+
+function createsLocalVolume({ state }: FleetView, { newVolumes }: VirtualMachineDemand): boolean {
+  return newVolumes.some(({ storageClass }) => !allowsRemoteAccess(state, storageClass))
+}
+
+/** The value of `VmRequest.together`. The VM can fail over only to nodes with all its volumes. */
+function nodesToJoin(view: FleetView, demand: VirtualMachineDemand): number[] | undefined {
+  if (!createsLocalVolume(view, demand)) return undefined
+
+  const existing = volumesWithLocalAccess(view.state, demand.volumes)
+  const nodes = commonNodes(existing).map((node) => view.fleet.nodeRow(node))
+  return existing.length + demand.newVolumes.length > 1
+    ? nodes.filter((row) => row >= 0)
+    : undefined
 }
 
 /** Rows of the nodes with an up-to-date replica of a volume. */
@@ -304,9 +327,7 @@ export function failoverModeOf(
 
   // Existing volumes need no such check: the `volume-reach` rule already excludes the nodes that
   // cannot attach them, also as failover nodes. New volumes have no replicas for it to check yet.
-  const needsLocalData =
-    demand.volumeLocality === 'Required' ||
-    (newVolumes.length > 0 && anyNodeNeedsLocalReplica(view))
+  const needsLocalData = demand.volumeLocality === 'Required' || needsNewReplicas(view, demand)
 
   return needsLocalData ? 'Replica' : 'Any'
 }

@@ -17,6 +17,7 @@ import {
   whyCpuModelUnsupported,
 } from './cpu-models.ts'
 import { whyNoHypervisor } from './hypervisor.ts'
+import { localAccessRules } from './local-access.ts'
 import { linkRule, networkRule } from './networks.ts'
 import { nodeRules, selectionRules } from './node-rules.ts'
 import { fitNuma } from './numa.ts'
@@ -147,7 +148,10 @@ export function dynamicVmRules(
   others: readonly PlacedAffinitySubject[],
 ): Rule[] {
   const { compute } = demand
-  const rules = demand.volumes.flatMap((volume) => volumeAccessRule(view, volume) ?? [])
+  const rules = [
+    ...demand.volumes.flatMap((volume) => volumeAccessRule(view, volume) ?? []),
+    ...localAccessRules(view, name, demand),
+  ]
 
   // Devices that are requested by resource name, and not by PCI ID, are chosen by KubeVirt.
   if (compute.devices.some(({ pciId }) => pciId !== '')) {

@@ -4,7 +4,7 @@ import type { PlacedVm, PlacedVolume, VmRequest, VolumeRequest } from '../fleet/
 import { describeVmNeeds, nodesWithData } from '../guarantee/index.ts'
 import { reassignFailoverNodes, vmPlacementRequest } from './heal.ts'
 import { vmMemoryBytes } from './node-return.ts'
-import { createPoolFinder } from './pool-finder.ts'
+import { createReplicaTargets, type ReplicaTargets } from './replica-targets.ts'
 import {
   addMove,
   addShortages,
@@ -36,8 +36,14 @@ export function simulateNodeDrain(
   }
 
   const remainingVolumes = moveReplicas(simulation, node, effects)
+
+  // A VM that found no room beside its other replicas may fit beside those that have just moved.
+  const stuckVms = remainingVms.filter(
+    (vm) => vm.pinned || !tryMigrate(simulation, chooser, vm, effects),
+  )
+
   reassignFailoverNodes(simulation)
-  return { vms: remainingVms, volumes: remainingVolumes }
+  return { vms: stuckVms, volumes: remainingVolumes }
 }
 
 /**
@@ -159,7 +165,7 @@ function moveReplicas(
   effects: StepEffects,
 ): PlacedVolume[] {
   const { fleet } = simulation
-  const finder = createPoolFinder(fleet)
+  const finder = createReplicaTargets(simulation)
   const remaining: PlacedVolume[] = []
   let missingBytes = 0
   const isOnNode = (pool: number) => fleet.poolNode[pool] === node
@@ -197,7 +203,7 @@ function moveReplicas(
 /** The index of the pool to which a volume's replica in `sourcePool` can move; -1 if it cannot. */
 function findTargetPool(
   { down, fleet, rules }: WhatIfSimulation,
-  finder: ReturnType<typeof createPoolFinder>,
+  finder: ReplicaTargets,
   volume: PlacedVolume,
   sourcePool: number,
 ): number {
@@ -209,8 +215,7 @@ function findTargetPool(
     .filter((pool) => pool !== sourcePool)
     .map((pool) => fleet.poolNode[pool]!)
 
-  const constraints = rules.replicaConstraints(volume.name)
-  return finder.find(volume, constraints, otherReplicaNodes)
+  return finder.find(volume, otherReplicaNodes)
 }
 
 /** Records the move of a replica between two pools in `effects`, and returns the move's number. */

@@ -18,6 +18,7 @@ import {
   type StateView,
   stayingReplicas,
   volumeSectorBytes,
+  volumesWithLocalAccess,
 } from '../../state/index.ts'
 import { vmReport, volumeReport } from '../explain/index.ts'
 import {
@@ -28,8 +29,8 @@ import {
   type VolumeCopies,
 } from '../guarantee/index.ts'
 import { newestPolicy } from '../policy/index.ts'
-import { compileVm, compileVolume, sharesVolume } from '../rules/index.ts'
-import { createFleetView, demandOfVm, demandOfVolume, type FleetView } from '../view/index.ts'
+import { compileVm, compileVolume, movableDemandOf, sharesVolume } from '../rules/index.ts'
+import { createFleetView, demandOfVolume, type FleetView } from '../view/index.ts'
 import type { ClusterModel, ClusterModelChange, CompiledFlavor } from './cluster-model.ts'
 import { type Overlay, overlayState } from './overlay.ts'
 import { newNodes } from './profiles.ts'
@@ -154,21 +155,27 @@ function vmRules(
   const multiReplicaVolumes = volumes.filter((volume) => !hasSingleReplica(volume))
 
   // VMs with equal settings share their allowed nodes, unless those depend on the individual VM, as
-  // on the location of its replicas when DRBD has no diskless clients.
+  // on the location of its replicas when it cannot use all of them as a diskless client.
+  const demand = { ...movableDemandOf(view.state, record), volumes: multiReplicaVolumes }
+  const isTiedByMask =
+    demand.volumeLocality !== 'Required' &&
+    volumesWithLocalAccess(view.state, multiReplicaVolumes).length > 0
+
   const needsOwnMask =
-    lacksDisklessClients || hasIndividualConstraints(view, record, multiReplicaVolumes)
+    lacksDisklessClients ||
+    isTiedByMask ||
+    hasIndividualConstraints(view, record, multiReplicaVolumes)
 
   const maskKeyParts = nodeRequirementsOf(view.state, record, multiReplicaVolumes)
 
   const compile = () => {
-    const demand = { ...demandOfVm(record), volumes: multiReplicaVolumes }
     const newVolumeNames: string[] = []
     return compileVm(view, { name, uid, labels }, demand, newVolumeNames)
   }
 
   // If capacity is reserved, a VM that needs local data must fail over to a node with its replicas.
   const reservesFailover = fleet.columns.some(({ reserve }) => reserve !== undefined)
-  const failoverMode = reservesFailover && spec.volumeLocality === 'Required' ? 'Replica' : 'Any'
+  const failoverMode = reservesFailover && demand.volumeLocality === 'Required' ? 'Replica' : 'Any'
 
   return {
     get nodes() {
@@ -182,7 +189,7 @@ function vmRules(
       const { mask, rules } = compile()
       return rules[mask.failed[node]! - 1]?.check(node) ?? null
     },
-    locality: usesSingleReplica ? 'Required' : spec.volumeLocality,
+    locality: usesSingleReplica ? 'Required' : demand.volumeLocality,
     // A VM on a single-replica volume stops with it, regardless of failover capacity.
     failoverMode: usesSingleReplica ? 'None' : failoverMode,
     priority: spec.priority,

@@ -14,6 +14,13 @@ export interface PoolFinder {
     constraints: ReplicaConstraints,
     replicaNodes: readonly number[],
   ): number
+  /** The same, but on one of the `nodes`. */
+  findOn(
+    nodes: readonly number[],
+    volume: PlacedVolume,
+    constraints: ReplicaConstraints,
+    replicaNodes: readonly number[],
+  ): number
   /** Signals that a pool's provisioned size changed. */
   changed(pool: number): void
 }
@@ -100,6 +107,16 @@ export function createPoolFinder(fleet: Fleet): PoolFinder {
       // Remember that this size fits nowhere, so that later calls can skip the scan.
       if (!anyPoolHasSpace) order.tooLargeBytes = sizeBytes
       return fallbackPool
+    },
+    findOn(nodes, { sizeBytes }, { pools: mask, spread }, replicaNodes) {
+      const pools = nodes
+        .filter((node) => !replicaNodes.includes(node))
+        .filter((node) => domainFit(spread, replicaNodes, node) !== 'No')
+        .flatMap((node) => fleet.poolsOf(node))
+        .filter((pool) => maskAllows(mask, pool))
+        .filter((pool) => poolProvisioned[pool]! + sizeBytes <= poolCapacity[pool]!)
+
+      return pools.sort((a, b) => fullness(mask, a) - fullness(mask, b))[0] ?? -1
     },
     changed(pool) {
       for (const [mask, { ranking }] of rankingsByMask) ranking.set(pool, fullness(mask, pool))

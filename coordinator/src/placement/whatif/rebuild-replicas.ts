@@ -2,7 +2,7 @@
 import type { Impact } from '@keelson/shared/model'
 import { formatSize } from '@keelson/shared/model'
 import type { Fleet, PlacedVolume } from '../fleet/index.ts'
-import { createPoolFinder } from './pool-finder.ts'
+import { createReplicaTargets, type ReplicaTargets } from './replica-targets.ts'
 import {
   addMove,
   addShortages,
@@ -21,7 +21,7 @@ export function rebuildReplicas(
   unusable: ReadonlyMap<string, unknown>,
   effects: StepEffects,
 ): void {
-  const finder = createPoolFinder(simulation.fleet)
+  const finder = createReplicaTargets(simulation)
   let missingBytes = 0
   for (const volume of volumes) {
     if (unusable.has(volume.name)) continue
@@ -41,12 +41,12 @@ export function rebuildReplicas(
  */
 function rebuildVolume(
   { down, fleet, rules, volumesBefore }: WhatIfSimulation,
-  finder: ReturnType<typeof createPoolFinder>,
+  finder: ReplicaTargets,
   volume: PlacedVolume,
   effects: StepEffects,
 ): number {
   const isUp = (node: number) => down[node] !== 1
-  const constraints = rules.replicaConstraints(volume.name)
+
   const { leaving } = rules.copies(volume.name)
   const poolsAfterRebuild = [...volume.pools]
   const stayingPools = volume.pools.filter((pool) => !leaving.includes(pool))
@@ -59,7 +59,7 @@ function rebuildVolume(
     const oldNode = fleet.poolNode[oldPool]!
     if (isUp(oldNode) || leaving.includes(oldPool)) continue
 
-    const targetPool = finder.find(volume, constraints, [...replicaNodes, ...leavingNodes])
+    const targetPool = finder.find(volume, [...replicaNodes, ...leavingNodes])
     if (targetPool < 0) {
       missingCount++
       continue

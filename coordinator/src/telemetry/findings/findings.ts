@@ -15,6 +15,7 @@ import { clockFinding, storeDiskFindings } from './hosts.ts'
 import { sharedImageFinding } from './images.ts'
 import { invalidRecords } from './invalid-records.ts'
 import { kubernetesFindings } from './kubernetes.ts'
+import { localAccessFindings } from './local-access.ts'
 import { clusterShutdown, overdueMaintenance } from './maintenance.ts'
 import { nobodyNotified } from './monitoring.ts'
 import { networkFindings } from './networks.ts'
@@ -63,6 +64,7 @@ export function findingsOf(state: StateView, around: ControlPlaneStatus): readon
     ...nodeFindings(state),
     clockFinding(state, around),
     ...soleCopyFindings(state, around.now),
+    ...localAccessFindings(state),
     ...storageFindings(state),
     ...stalledOperationFindings(state),
     ...networkFindings(state),

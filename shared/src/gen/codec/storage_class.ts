@@ -9,6 +9,8 @@ import { objectMetaCodec } from './common.ts'
 
 export const failureDomainModeCodec = to.defaulting(to.oneOf<pb.FailureDomainMode, model.FailureDomainMode>({ 1: 'Different', 2: 'PreferDifferent', 3: 'Same' }), 0, 'PreferDifferent')
 
+export const volumeAccessCodec = to.oneOf<pb.VolumeAccess, model.VolumeAccess>({ 1: 'Local', 2: 'Remote' })
+
 export const diskLimitsCodec = to.record<pb.DiskLimits, model.DiskLimits>({
   iops: to.number,
   bytesPerSecond: to.int64,
@@ -25,6 +27,7 @@ export const storageClassSpecCodec = to.record<pb.StorageClassSpec, model.Storag
   filesystem: to.unless('', words.filesystem),
   vmDiskLimits: to.optional(diskLimitsCodec),
   encrypted: to.optional(to.bool),
+  access: to.optional(volumeAccessCodec),
 })
 
 export const storageClassCodec = to.record<pb.StorageClass, model.StorageClass>({

@@ -7,6 +7,9 @@ import { type ObjectMeta } from './common.ts'
 /** How replicas are spread over failure domains. */
 export type FailureDomainMode = 'Different' | 'PreferDifferent' | 'Same'
 
+/** Which nodes may use a replicated volume. */
+export type VolumeAccess = 'Local' | 'Remote'
+
 /** I/O limits of one disk, for reads and writes together. */
 export interface DiskLimits {
   /** Operations per second; 0 for no limit. */
@@ -37,6 +40,8 @@ export interface StorageClassSpec {
   readonly vmDiskLimits?: DiskLimits
   /** Use only encrypted pools. It cannot be turned off while a volume uses the class. */
   readonly encrypted?: boolean
+  /** Which nodes may attach the volumes; absent means LOCAL. A change ends no attachment. */
+  readonly access?: VolumeAccess
 }
 
 /** A named set of rules, chosen by volumes. */

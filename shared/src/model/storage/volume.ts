@@ -49,6 +49,8 @@ export interface ReplicaMove extends contract.ReplicaMove {
   readonly copiedBytes?: number
   /** The move was requested while the volume was attached on its source node. */
   readonly awaitsDetach?: boolean
+  /** The VM that is migrating off the source node. The move is undone if that VM stays. */
+  readonly followsVm?: string
 }
 
 /** A storage migration in progress. The API shows only its operation. */
@@ -62,6 +64,8 @@ export interface VolumeMigration {
   readonly spec: contract.VolumeSpec
   /** The node that copies. */
   readonly node: string
+  /** That node keeps no replica, and has one of the new ones only in order to write the copy. */
+  readonly isStaged?: boolean
   /** The running VM whose disk is copied; absent for an offline copy. */
   readonly vm?: string
   /** The target of the VM migration that this is a part of; empty for none. */
@@ -152,6 +156,9 @@ export function isMovingOffline({ status: { move } }: Volume): boolean {
 
 /** Label of a volume that the CSI driver made, with the name of its PersistentVolumeClaim. */
 const CLAIM_LABEL = 'csi.keelson.io/claim-name'
+
+/** Volumes of one tenant with the same value of this label are kept on common nodes. */
+export const VOLUME_GROUP_LABEL = 'keelson.io/volume-group'
 
 /** Whether a volume backs a Kubernetes PersistentVolume. */
 export function isPersistentVolume({ meta }: Volume): boolean {

@@ -10,6 +10,7 @@ import {
   type Draft,
   dataBytesOf,
   poolId,
+  replicaNodes,
   type StateView,
   snapshotDataBytes,
   type Write,
@@ -22,7 +23,7 @@ import { snapshotsOn } from '../../storage/replica/snapshot-copies.ts'
 import { withStatus } from '../../storage/replica/status.ts'
 import { isUsedOn } from '../../storage/replica/unreachable-node.ts'
 import { volumeSubject, withoutAttachment } from '../../storage/replica/volume-record.ts'
-import { localVolumesOf, needsDiskMoves, planDiskMoves } from '../../vms/vm/local-disks.ts'
+import { followingVolumes, needsDiskMoves, planDiskMoves } from '../../vms/vm/local-disks.ts'
 import { asMigrated } from '../../vms/vm/migration.ts'
 import { type DrainTarget, summarizeBlockers, workloadsOn } from '../rebalance/drain-target.ts'
 import { moveSubjectName } from '../rebalance/next-moves.ts'
@@ -140,7 +141,10 @@ function workloadsMissingFromPlan(
   const vmMoves = moves.filter(({ kind }) => kind !== 'Replica')
   const disksMovedWithVms = vmMoves.flatMap((move) => {
     const vm = trial.virtualMachines.get(moveSubjectName(move))
-    return vm && needsDiskMoves(trial, vm) ? localVolumesOf(trial, vm).map(volumeSubject) : []
+    const withLocalDisks = vm && needsDiskMoves(trial, vm)
+    return (vm ? followingVolumes(trial, vm, { withLocalDisks }) : [])
+      .filter((volume) => !replicaNodes(volume).includes(move.toNode))
+      .map(volumeSubject)
   })
 
   return workloads.filter(
@@ -368,12 +372,14 @@ function tryMove(
     return tryMove(trial, stamp, source, { ...move, toNode: '', toPool: '' })
   }
 
-  // If a VM takes its unreplicated disks along, their bytes count toward the VM's move.
+  // If a VM takes disks or replicas along, their bytes count toward the VM's move.
   const toNode = destinationOf(draft, move)
   const hasDiskMoves = vm && draft.get('virtualMachine', vm.meta.name)?.diskMoves
-  const diskWrites = hasDiskMoves ? planDiskMoves(trial, stamp, vm, toNode) : []
+  const vacatesNode = !source.vmsOnly
+  const options = { vacatesNode, withLocalDisks: vm && vacatesNode && needsDiskMoves(trial, vm) }
+  const diskWrites = hasDiskMoves ? planDiskMoves(trial, stamp, vm, toNode, options) : []
   const bytesToCopy = diskWrites.reduce(
-    (sum, { id }) => sum + dataBytesOn(trial, `volume/${id}`, move.fromNode),
+    (sum, { value }) => sum + value.spec.sizeBytes,
     move.copiedBytes,
   )
 

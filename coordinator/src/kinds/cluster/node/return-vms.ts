@@ -78,7 +78,7 @@ function returnVm(draft: Draft, vm: VirtualMachine, toNode: string): void {
   const { name } = vm.meta
   try {
     requireDisksStayLocal(draft.state, vm, toNode)
-    migrateVm(draft, { name, toNode, stamp: draft.stamp })
+    migrateVm(draft, { name, toNode, stamp: draft.stamp, movesNoReplicas: true })
   } catch (error) {
     if (!(error instanceof KeelsonError) || error.code === 'INTERNAL') throw error
 

@@ -1,4 +1,5 @@
 /** The state machine of rebalance and drain operations. */
+
 import type { MoveStatus, OperationEnd } from '@keelson/shared/model'
 import {
   claimsOn,
@@ -15,6 +16,7 @@ import {
   waitsOfChild,
 } from '../../../operations/index.ts'
 import type { Draft, RebalanceRecord, StateView } from '../../../state/index.ts'
+import { followingMoveOf } from '../../vms/vm/local-disks.ts'
 import { describeRemaining, drainTargetName, drainTargetOf, unreleasedVm } from './drain-target.ts'
 import { awaitedReport, movesAhead } from './next-moves.ts'
 import { countRunningMoves, putRebalance, summarizeRebalance } from './progress.ts'
@@ -147,7 +149,10 @@ function waitsOfMoves(
   subjects: readonly string[],
 ): readonly Wait[] {
   // The plan inherits the waits of the operations that work on those VMs and volumes.
-  const operationOn = (subject: string) => claimsOn(state, subject)[0]?.operation
+  const operationOn = (subject: string) =>
+    claimsOn(state, subject)[0]?.operation ??
+    (subject.startsWith('vm/') ? followingMoveOf(state, subject.slice('vm/'.length)) : undefined)
+
   const inheritedWaits = subjects.flatMap((subject) => waitsOfChild(operationOn(subject)))
 
   const nextMove = record.plan.moves.find((_, index) => record.moves[index]?.phase === 'Waiting')

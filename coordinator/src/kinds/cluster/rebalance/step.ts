@@ -21,7 +21,7 @@ import type { CommandOf, Decision } from '../../common/command.ts'
 import { findVm } from '../../common/index.ts'
 import { moveReplica } from '../../storage/replica/move-start.ts'
 import { snapshotsOn } from '../../storage/replica/snapshot-copies.ts'
-import { needsDiskMoves } from '../../vms/vm/local-disks.ts'
+import { followingMoveOf, needsDiskMoves } from '../../vms/vm/local-disks.ts'
 import { migrateVm } from '../../vms/vm/migration.ts'
 import { remainingDebt } from './bandwidth.ts'
 import { drainTargetOf } from './drain-target.ts'
@@ -146,7 +146,7 @@ function migrationResult(state: StateView, move: Move): MoveResult | undefined {
   if (!status) return { phase: 'Failed', copiedBytes: 0, message: `${subject} was deleted` }
 
   const isStillMigrating = status.targetNode !== ''
-  if (isStillMigrating) return undefined
+  if (isStillMigrating || followingMoveOf(state, moveSubjectName(move))) return undefined
   if (status.node !== fromNode) return { phase: 'Done', copiedBytes: plannedBytes, message: '' }
 
   // The migration has ended with the VM still on its source node. Its operation has the reason.
@@ -306,9 +306,18 @@ export function beginMove(
     if (kind === 'Replica') {
       moveReplica(draft, { ...request, volume: name, fromNode, toPool, requireDetached: true })
     } else if (movesLocalDisks && needsDiskMoves(draft.state, findVm(draft.state, name))) {
-      migrateVm(draft, { ...request, name, withLocalDisks: true, diskBandwidthBytesPerSecond })
+      migrateVm(draft, {
+        ...request,
+        name,
+        withLocalDisks: true,
+        vacatesNode: true,
+        diskBandwidthBytesPerSecond,
+      })
     } else {
-      migrateVm(draft, { ...request, name, allowRestart: isDrain && mayRestartToMove(draft, name) })
+      // A rebalance copies only what its plan lists.
+      const replicas = { movesNoReplicas: !isDrain, vacatesNode: movesLocalDisks }
+      const allowRestart = isDrain && mayRestartToMove(draft, name)
+      migrateVm(draft, { ...request, ...replicas, name, allowRestart })
     }
 
     return undefined

@@ -23,7 +23,11 @@ export function decideCreateClass(state: StateView, command: CommandOf<'CreateCl
       vmDiskLimits: undefined,
     }
 
-    const changed = describeDifferences<object>(existing.spec, { ...optionalFields, ...spec })
+    const defaults = { access: 'Local' }
+    const changed = describeDifferences<object>(
+      { ...defaults, ...existing.spec },
+      { ...defaults, ...optionalFields, ...spec },
+    )
     if (changed.length > 0) refuseConflictingSpec('class', name, changed)
     return draft.decision({ name })
   }

@@ -27,10 +27,15 @@ export function activeVmsOf(state: StateView, { meta }: Volume): readonly string
 
 /**
  * Chooses the node that copies a volume in a storage migration: the node of the running VM that
- * uses it, whose QEMU mirrors new writes, or else the first replica's node. Raises
+ * uses it, whose QEMU mirrors new writes, or else a replica's node, if possible one of the
+ * `targetNodes`. Raises
  * FAILED_PRECONDITION if anything else may write to the volume, because the copy would miss that.
  */
-export function findCopier(state: StateView, volume: Volume): Copier {
+export function findCopier(
+  state: StateView,
+  volume: Volume,
+  targetNodes: readonly string[] = [],
+): Copier {
   const [vm, secondVm] = activeVmsOf(state, volume)
   if (secondVm !== undefined) {
     refuseVolumeInUse(
@@ -41,7 +46,9 @@ export function findCopier(state: StateView, volume: Volume): Copier {
   }
 
   const isLive = vm !== undefined
-  const node = isLive ? nodeOfGuest(state, volume, vm) : dataReplicas(volume)[0]!.node
+  const replicas = dataReplicas(volume)
+  const holder = replicas.find((replica) => targetNodes.includes(replica.node)) ?? replicas[0]!
+  const node = isLive ? nodeOfGuest(state, volume, vm) : holder.node
   const isOnVmNode = (replica: Replica) => isLive && replica.node === node
 
   // The caller has already refused a volume with an unready replica on an offline node.
@@ -88,7 +95,11 @@ export function requireReachable(state: StateView, migrated: Volume): void {
     const { node } = vm.status
 
     if (node !== '' && !canReachVolume(state, vm, migrated, node)) {
-      refuseVolume(migrated, `is used by VM "${name}" on ${node}, which requires a local replica`)
+      refuseVolume(
+        migrated,
+        `is used by VM "${name}" on ${node}, which requires a local replica`,
+        `to move both: keelson vm migrate ${name} --to NODE --with-local-disks`,
+      )
     }
   }
 }

@@ -38,6 +38,7 @@ import { withUsableReplica } from '../volume/attach-checks.ts'
 import { activeVmsOf } from './checks.ts'
 import { leaveSnapshotsBehind, withSnapshotsFollowing } from './snapshots.ts'
 import { whyPoolTooFull } from './space.ts'
+import { withoutStagingReplica } from './staging.ts'
 import { discardTarget, findTarget, switchToTarget, withMigration } from './switch.ts'
 
 /** The delay of a quorum failover, which the migration must not prolong. */
@@ -276,7 +277,8 @@ function finishWhenDeleted(draft: Draft, volume: Volume): StepResult<Volume> {
   if (draft.get('volume', volume.status.migration!.temporaryVolume)) return undefined
 
   const migrated = withStatus(volume, { migration: undefined })
-  return [withSnapshotsFollowing(draft, migrated), successMessage(volume)]
+  const unstaged = withoutStagingReplica(draft, migrated, volume.status.migration!)
+  return [unstaged ?? withSnapshotsFollowing(draft, migrated), successMessage(volume)]
 }
 
 function cancel(draft: Draft, volume: Volume): StepResult<Volume> {
@@ -296,13 +298,19 @@ function failOnNodeLoss(draft: Draft, volume: Volume, { message }: NodeLoss): Re
  * temporary volume that holds them stays on record until its nodes have deleted them.
  */
 function finishWithoutNode(draft: Draft, volume: Volume, loss: NodeLoss): Reaction<Volume> {
-  const record = withStatus(volume, { migration: undefined })
-  leaveSnapshotsBehind(draft, record, loss)
+  const migrated = withStatus(volume, { migration: undefined })
+  const lostNode = loss.cause === 'deleted' ? loss.node : undefined
+  const unstaged = withoutStagingReplica(draft, migrated, volume.status.migration!, lostNode)
+  if (!unstaged) leaveSnapshotsBehind(draft, migrated, loss)
+
+  const record = unstaged ?? migrated
   return { action: 'succeed', record, message: `${successMessage(volume)}; ${loss.message}` }
 }
 
 function successMessage(volume: Volume): string {
-  return `migrated to ${describeReplicaLocations(dataReplicas(volume))}`
+  const { isStaged, node } = volume.status.migration!
+  const replicas = dataReplicas(volume).filter((replica) => !isStaged || replica.node !== node)
+  return `migrated to ${describeReplicaLocations(replicas)}`
 }
 
 function failureMessage(volume: Volume, cause: string): string {

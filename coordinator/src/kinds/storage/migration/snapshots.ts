@@ -100,7 +100,13 @@ export function leaveSnapshotsBehind(draft: Draft, migrated: Volume, loss: NodeL
   warnLeftBehind(draft, migrated, fromNode, loss.message)
 }
 
-function warnLeftBehind(draft: Draft, migrated: Volume, fromNode: string, cause: string): void {
+/** Records that snapshots stay on a node, with the command that moves them. */
+export function warnLeftBehind(
+  draft: Draft,
+  migrated: Volume,
+  fromNode: string,
+  cause: string,
+): void {
   const command = `keelson volume replica migrate ${migrated.meta.name} --node ${fromNode}`
   const message = `${cause}; to try again: ${command}`
   draft.event('Warning', 'SnapshotsLeftBehind', volumeSubject(migrated), message)

@@ -1,8 +1,8 @@
 /** Starts a storage migration, or changes a volume in place if its replicas can stay. */
 
 import { KeelsonError } from '@keelson/shared/errors'
+import type { Replica } from '@keelson/shared/model'
 import {
-  isDiskful,
   isImageCopy,
   migrationNames,
   sameData,
@@ -26,16 +26,17 @@ import {
 import { withStatus } from '../replica/status.ts'
 import { putVolume, requireAvailable, touchNodes, volumeSubject } from '../replica/volume-record.ts'
 import { isReplicated } from '../volume/attach.ts'
-import { requireDisklessSupport } from '../volume/attach-checks.ts'
 import { type Copier, findCopier, requireEqualSizes, requireReachable } from './checks.ts'
 import { describeLeftSnapshots } from './snapshots.ts'
 import { type CopySpace, planCopySpace, withExpectedBytes } from './space.ts'
+import { explainStaging, planStagingReplica } from './staging.ts'
 import { type MigrationRequest, placeTarget, targetSpec } from './target.ts'
 
 /** A storage migration that has passed its checks. */
 export interface MigrationPlan extends Copier {
   /** The volume with its new spec and replicas. */
   readonly migrated: Volume
+  readonly staging: Replica | undefined
   readonly space: CopySpace
 }
 
@@ -201,23 +202,28 @@ export function planMigration(
   }
 
   // The copier is the node that copies the data and, for a live copy, the VM whose QEMU does so.
-  const copier = findCopier(state, volume)
+  const copier = findCopier(state, volume, request.nodes)
   const replicas = placeTarget(state, volume, spec, request, copier.node)
   requireEqualSizes(state, volume, replicas)
 
   const migrated = withStatus({ ...volume, spec }, { replicas, attachments: undefined })
 
-  // Without a new replica of its own, the copying node writes as a diskless DRBD client.
-  const hasReplicaOnCopier = replicas.some(
-    (replica) => isDiskful(replica) && replica.node === copier.node,
-  )
-  if (!hasReplicaOnCopier) {
-    requireDisklessSupport(state, migrated, copier.node)
-  }
+  const extra = planStagingReplica(state, volume, migrated, copier.node)
+  const ownSpace = planCopySpace(state, volume, migrated, copier)
+  const space = extra
+    ? explainStaging(volume, copier.node, () =>
+        planCopySpace(
+          state,
+          volume,
+          withStatus(migrated, { replicas: [...replicas, extra] }),
+          copier,
+        ),
+      )
+    : ownSpace
 
-  const space = planCopySpace(state, volume, migrated, copier)
   const reserved = withExpectedBytes(replicas, space.neededBytes)
-  return { ...copier, migrated: withStatus(migrated, { replicas: reserved }), space }
+  const staging = extra && { ...extra, expectedBytes: space.neededBytes }
+  return { ...copier, migrated: withStatus(migrated, { replicas: reserved }), space, staging }
 }
 
 /**
@@ -227,12 +233,13 @@ export function planMigration(
 export function beginMigration(
   draft: Draft,
   volume: Volume,
-  { migrated, space, ...copier }: MigrationPlan,
+  { migrated, space, staging, ...copier }: MigrationPlan,
   { bandwidthBytesPerSecond = 0 }: Pick<MigrationRequest, 'bandwidthBytesPerSecond'>,
 ): string {
   const { stamp, state } = draft
   const { spec, status } = migrated
-  const { pool, replicas, sizeBytes, storageClass } = spec
+  const { pool, sizeBytes, storageClass } = spec
+  const replicas = status.replicas.concat(staging ?? [])
   const { storageName, temporaryVolume } = migrationNames(stamp.uid)
   const subject = volumeSubject(volume)
 
@@ -243,17 +250,24 @@ export function beginMigration(
 
   putVolume(draft, {
     meta: newMeta(temporaryVolume, {}, stamp),
-    spec: { sizeBytes, storageClass, pool, replicas, nodes: [], sourceSnapshot: '' },
+    spec: {
+      sizeBytes,
+      storageClass,
+      pool,
+      replicas: replicas.length,
+      nodes: [],
+      sourceSnapshot: '',
+    },
     status: {
       phase: 'Pending',
       conditions: [],
-      replicas: status.replicas,
+      replicas,
       actualSizeBytes: 0,
       storageName,
       temporaryFor: volume.meta.name,
     },
   })
-  touchNodes(draft, migrated)
+  touchNodes(draft, withStatus(migrated, { replicas }))
 
   // Record the migration on the original volume. `vmTargetNode` is empty unless the VM whose disk
   // is copied is itself migrating to another node.
@@ -270,6 +284,7 @@ export function beginMigration(
         spec,
         bandwidthBytesPerSecond,
         vmTargetNode,
+        ...(staging && { isStaged: true }),
         ...(space.isSparse && { isSparse: true }),
         ...(space.limitBytes !== undefined && { limitBytes: space.limitBytes }),
       },

@@ -3,7 +3,12 @@
 import { isCode } from '@keelson/shared/errors'
 import type { Replica, Volume, VolumeSpec } from '@keelson/shared/model'
 import { demandOfVolume, placeVolume } from '../../../placement/index.ts'
-import { dataBytesOf, type StateView, volumeSectorBytes } from '../../../state/index.ts'
+import {
+  allowsRemoteAccess,
+  dataBytesOf,
+  type StateView,
+  volumeSectorBytes,
+} from '../../../state/index.ts'
 import { type CommandOf, notPlaceable } from '../../common/index.ts'
 import { refuseInvalid, refuseVolume } from '../../common/refuse.ts'
 import {
@@ -78,8 +83,10 @@ export function placeTarget(
 
   // The intended node for each replica, with the copying node first.
   const mayUseOtherNodes = requestedNodes.length === 0
+  const currentNodes = dataReplicas(volume).map(({ node }) => node)
+  const writerNodes = allowsRemoteAccess(state, spec.storageClass) ? [] : [copyNode]
   const intendedNodes = mayUseOtherNodes
-    ? dataReplicas(volume).map(({ node }) => node)
+    ? [...new Set([...writerNodes, ...currentNodes])]
     : requestedNodes
 
   const nodes = intendedNodes.toSorted((a, b) => Number(b === copyNode) - Number(a === copyNode))

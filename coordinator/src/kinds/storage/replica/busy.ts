@@ -2,11 +2,15 @@
  * Finds the VMs, attachments and snapshots that depend on a volume, and refuses the changes that
  * they block.
  */
+
 import { isExpendable, type VirtualMachine, type Volume } from '@keelson/shared/model'
 import type { StateView } from '../../../state/index.ts'
+import { hasLocalAccess } from '../../../state/index.ts'
 import { isOnline, requireFound } from '../../common/lookup.ts'
 import { refuseVolumeInUse } from '../../common/refuse.ts'
+import { isInFailedPool } from './failed-pools.ts'
 import { restoreInProgress } from './snapshot-copies.ts'
+import { findReplica } from './status.ts'
 
 /**
  * The names of the volume's snapshots that a schedule or backup is still taking. A drain waits for
@@ -90,16 +94,23 @@ function summarizeNames(names: ReadonlySet<string>, noun: string): string {
   return `${names.size} ${noun}${names.size > 1 ? 's' : ''}: ${firstNames}`
 }
 
-/** A VM that runs on or migrates to the node and needs a local replica. */
+/**
+ * A VM that is placed on the node or migrates to it, and needs the replica there. Local access
+ * keeps no replica that is lost with its node or pool, because that one has to be replaced.
+ */
 export function vmRequiringLocalReplica(
   state: StateView,
-  { meta }: Volume,
+  volume: Volume,
   node: string,
 ): string | undefined {
-  return [...state.nodeIndex.vmsOf(meta.name)].sort().find((name) => {
+  const replica = findReplica(volume, node)
+  const isUsable = replica && isOnline(state, node) && !isInFailedPool(state, replica)
+  const isNeededByAll = isUsable && hasLocalAccess(state, volume)
+
+  return [...state.nodeIndex.vmsOf(volume.meta.name)].sort().find((name) => {
     const { spec, status } = requireFound(state.virtualMachines.get(name), 'vm', name)
     const isOnNode = status.node === node || status.targetNode === node
-    return spec.volumeLocality === 'Required' && isOnNode
+    return isOnNode && (isNeededByAll || spec.volumeLocality === 'Required')
   })
 }
 

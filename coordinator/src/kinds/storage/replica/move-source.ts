@@ -14,9 +14,15 @@ import { findWriter } from './writers.ts'
 
 /**
  * Returns the volume's replica on `fromNode`, after checking that it can be moved. Raises NOT_FOUND
- * if there is none, and FAILED_PRECONDITION if it cannot move now.
+ * if there is none, and FAILED_PRECONDITION if it cannot move now. `leavingVm` is migrating off
+ * that node.
  */
-export function findMovableReplica(state: StateView, volume: Volume, fromNode: string): Replica {
+export function findMovableReplica(
+  state: StateView,
+  volume: Volume,
+  fromNode: string,
+  leavingVm?: string,
+): Replica {
   const { name } = volume.meta
   const { actualSizeBytes, replicas } = volume.status
   requireDeletionsFinished(state, volume)
@@ -52,7 +58,7 @@ export function findMovableReplica(state: StateView, volume: Volume, fromNode: s
   requireSyncSource(state, volume, leaving)
 
   const vm = vmRequiringLocalReplica(state, volume, fromNode)
-  if (vm !== undefined) {
+  if (vm !== undefined && vm !== leavingVm && !awaitsDeparture(state, volume, vm, fromNode)) {
     refuseVolume(volume, `is used by VM "${vm}" on ${fromNode}, which requires a local replica`)
   }
 
@@ -101,4 +107,10 @@ function requireSyncSource(state: StateView, volume: Volume, leaving: Replica): 
 
   const phases = others.map((replica) => `${replica.node} is ${replica.phase}`).join(', ')
   refuseVolume(volume, `has no other replica that is Ready: ${phases}`)
+}
+
+/** The replica under a running VM may be copied. Its move then waits until that VM has left. */
+function awaitsDeparture(state: StateView, volume: Volume, vm: string, node: string): boolean {
+  const { spec, status } = state.virtualMachines.get(vm)!
+  return spec.volumeLocality !== 'Required' && status.node === node && isUsedOn(volume, node)
 }

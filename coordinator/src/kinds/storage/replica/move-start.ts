@@ -1,6 +1,7 @@
 /**
  * Starts moving a volume's replica or snapshots to another node. `move.ts` has the later stages.
  */
+
 import { isCode, KeelsonError } from '@keelson/shared/errors'
 import {
   isDiskful,
@@ -16,7 +17,7 @@ import { demandOfVolume, summaryReport, volumeWarnings } from '../../../placemen
 import { createDraft, type Draft, type StateView } from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
 import { findVolume, isOnline } from '../../common/lookup.ts'
-import { refuseVolumeInUse } from '../../common/refuse.ts'
+import { refusalOf, refuseVolumeInUse } from '../../common/refuse.ts'
 import { recordPlacementWarnings } from '../../common/warn.ts'
 import {
   describeReplicaLocations,
@@ -85,7 +86,7 @@ function startMove(draft: Draft, volume: Volume, request: MoveRequest): StartedM
   const { fromNode, isTargetNamed = false } = request
   if (hasOnlySnapshotsOn(state, volume, fromNode)) return moveSnapshots(draft, volume, request)
 
-  const leaving = findMovableReplica(state, volume, fromNode)
+  const leaving = findMovableReplica(state, volume, fromNode, request.followsVm)
 
   // A replica without DRBD can be copied only while the volume is not in use.
   if (leaving.drbdNodeId === undefined) requireOfflineMove(state, volume, leaving, isTargetNamed)
@@ -179,6 +180,7 @@ export function beginMove(
   const operation = startOperation(draft, 'VolumeMove', subject, message)
 
   // If the volume is in use on the source node, the move copies now and finishes after the detach.
+  const { followsVm } = request
   const awaitsDetach = isOnline(state, fromNode) && !!describeAttachedUse(state, volume, fromNode)
   const move: ReplicaMove = {
     fromNode,
@@ -186,6 +188,7 @@ export function beginMove(
     operation,
     ...(offline && { offline }),
     ...(awaitsDetach && { awaitsDetach }),
+    ...(followsVm && { awaitsDetach: true, followsVm }),
   }
 
   const moving = withStatus(volume, { replicas })
@@ -228,6 +231,29 @@ export function moveSnapshots(
   const move = { fromNode, toNode: '', operation }
   putMove(draft, volume, withDelivery(state, volume, move, delivery))
   return { operation, report: summaryReport(state, subject, message) }
+}
+
+/**
+ * Starts a move whose target is in sync already, which takes the extra replica and its snapshots
+ * off `fromNode`. Returns why those snapshots cannot follow, if so.
+ */
+export function moveToSyncedReplica(
+  draft: Draft,
+  volume: Volume,
+  route: Pick<ReplicaMove, 'followsVm' | 'fromNode' | 'toNode'>,
+): string | undefined {
+  const { state } = draft
+  const snapshots = snapshotsToTransfer(state, volume, route.fromNode)
+  let delivery: SnapshotDelivery | undefined
+  const refusal = refusalOf(() => {
+    delivery = planSnapshotDelivery(state, volume, snapshots, route)
+  })
+
+  const message = `moving the replica on ${route.fromNode} to ${route.toNode}`
+  const operation = startOperation(draft, 'VolumeMove', volumeSubject(volume), message)
+  const move = { ...route, operation, ...(route.followsVm && { awaitsDetach: true }) }
+  putMove(draft, volume, withDelivery(state, volume, move, delivery))
+  return refusal
 }
 
 function withDelivery(

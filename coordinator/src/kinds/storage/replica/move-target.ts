@@ -1,4 +1,5 @@
 /** Chooses the pool for a moved or added replica, given the replicas that stay. */
+
 import { KeelsonError } from '@keelson/shared/errors'
 import {
   contentUidOf,
@@ -17,7 +18,11 @@ import {
   type VolumePlacement,
 } from '../../../placement/index.ts'
 import {
+  commonNodes,
+  companionsOf,
   dataBytesOf,
+  futureReplicaNodes,
+  hasLocalAccess,
   replicationProblem,
   replicationProfileOf,
   type StateView,
@@ -30,6 +35,7 @@ import type { PoolLocation } from './allocation.ts'
 import { isEncryptedAtRest } from './encryption.ts'
 import { dataReplicas } from './preconditions.ts'
 import { findReplica, withStatus } from './status.ts'
+import { isUsedOn } from './unreachable-node.ts'
 import { isUnrecordedWriter } from './unrecorded-writers.ts'
 
 /** A request to move a replica. */
@@ -37,6 +43,8 @@ export type MoveRequest = Omit<CommandOf<'MoveReplica'>, 'type'> & {
   /** Whether a user chose `toNode`, and not a drain or rebalance. */
   readonly isTargetNamed?: boolean
   readonly needs?: TargetNeeds | undefined
+  /** The VM whose migration asks for the move. */
+  readonly followsVm?: string
 }
 
 /** Requirements for a move's target, in addition to the volume's placement rules. */
@@ -142,7 +150,9 @@ function findPlace(
   const isOfflineMove = leaving !== undefined && leaving.drbdNodeId === undefined
 
   const whyUnfit = (node: string) =>
-    whyMayHoldUnrecordedCopy(state, volume, node) ?? needs?.problemOn(node)
+    whyMayHoldUnrecordedCopy(state, volume, node) ??
+    whyWriterStaysDiskless(state, volume, node) ??
+    needs?.problemOn(node)
 
   // `placeByDomainRules` checks DRBD compatibility itself, and so gets only `whyUnfit`.
   const whyIncompatibleOrUnfit = (node: string) =>
@@ -185,14 +195,18 @@ function placeByDomainRules(
       (node) => nodesMeetingGuarantees.has(node) && !whyUnfit(node),
     )
 
-  // Try up to three sets of nodes, strictest first: those that meet all rules, those that meet them
-  // if diskless replicas are ignored, and those that meet only the mandatory rules.
+  // Try these sets of nodes in turn: those with the volumes that this one is used with, those that
+  // meet all rules, those that do if diskless replicas are ignored, and those that meet only the
+  // mandatory rules.
+  const allowed = eligibleNodes(diskful, hardRules)
   const isAnyNode = request.toNode === ''
   const preferred = isAnyNode
-    ? [eligibleNodes(remaining, rules), eligibleNodes(diskful, rules)]
+    ? [
+        ...besideCompanions(state, volume, allowed),
+        eligibleNodes(remaining, rules),
+        eligibleNodes(diskful, rules),
+      ]
     : []
-
-  const allowed = eligibleNodes(diskful, hardRules)
 
   let placement: VolumePlacement | undefined
   for (const nodes of [...preferred, allowed]) {
@@ -206,6 +220,26 @@ function placeByDomainRules(
   const withoutDiskless = withStatus(volume, { replicas: diskful })
   const onDisklessNode = placeAmong(state, withoutDiskless, request, allowedDiskless)
   return onDisklessNode?.places[0] ? onDisklessNode : placement
+}
+
+/** Those of the `nodes` that have all of the volume's companions, and those that have any. */
+function besideCompanions(state: StateView, volume: Volume, nodes: readonly string[]): string[][] {
+  const companions = companionsOf(state, volume)
+  return [commonNodes(companions, futureReplicaNodes), companions.flatMap(futureReplicaNodes)].map(
+    (wanted) => nodes.filter((node) => wanted.includes(node)),
+  )
+}
+
+/** A primary that gains a disk is a writer that resyncs, which local access is meant to avoid. */
+function whyWriterStaysDiskless(
+  state: StateView,
+  volume: Volume,
+  node: string,
+): string | undefined {
+  const isClient = findReplica(volume, node)?.role === 'Diskless' && isUsedOn(volume, node)
+  return isClient && hasLocalAccess(state, volume)
+    ? `${node} writes to it as a diskless client, and can get a replica once it has detached`
+    : undefined
 }
 
 /**
@@ -268,6 +302,7 @@ function whyNotPlaceable(
   const nodesWithReplica = candidates.filter(
     (node) =>
       !whyMayHoldUnrecordedCopy(state, volume, node) &&
+      !whyWriterStaysDiskless(state, volume, node) &&
       status.replicas.some((replica) => replica.node === node && replica.phase !== 'Deleting'),
   )
 

@@ -341,6 +341,12 @@ function whyMoveMustBeUndone(state: StateView, volume: Volume): string | undefin
     return `${target.node}: ${target.message}`
   }
 
+  const { followsVm = '' } = volume.status.move!
+  const followed = state.virtualMachines.get(followsVm)?.status
+  if (followed?.node === source.node && followed.targetNode !== target.node) {
+    return `VM "${followsVm}" no longer migrates to ${target.node}`
+  }
+
   // The target must stay if a VM requires it.
   if (vmRequiringLocalReplica(state, volume, target.node) !== undefined) return undefined
 

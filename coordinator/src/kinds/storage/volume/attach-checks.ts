@@ -9,7 +9,9 @@ import {
   type Volume,
 } from '@keelson/shared/model'
 import {
+  allowsRemoteAccess,
   dualPrimaryCopies,
+  isDisklessWriter,
   parkedNode,
   replicationAddressProblem,
   replicationProfileOf,
@@ -31,7 +33,8 @@ import { findWriter, isReplaced } from '../replica/writers.ts'
 const MAXIMUM_NODES = 12
 
 /**
- * Prepares a volume for an attach on `node`, and adds a diskless client if the node has no replica.
+ * Prepares a volume for an attach on `node`, and adds a diskless client if the node has no replica
+ * and the class allows that. Every attachment passes here, so no other diskless writer can arise.
  * Raises FAILED_PRECONDITION unless the node has every write or can reach them; `force` accepts an
  * outdated local replica. These checks rest on the last reports; the promotion waits for new ones.
  */
@@ -68,6 +71,8 @@ export function withUsableReplica(
     return volume
   }
 
+  if (!isDisklessWriter(volume, node)) requireRemoteAccess(state, volume, node)
+
   requireRemoteData(state, volume, node)
   requireDisklessSupport(state, volume, node)
   return localReplica ? volume : addDisklessClient(state, volume, node)
@@ -101,6 +106,19 @@ function requireLocalData(
     'FAILED_PRECONDITION',
     `the data of volume "${volume.meta.name}" on ${node} may be outdated`,
     { reason: 'breaks-redundancy', details: [problem, remedy] },
+  )
+}
+
+/** A diskless writer borrows quorum from any peer, so it cannot keep each write on two disks. */
+function requireRemoteAccess(state: StateView, volume: Volume, node: string): void {
+  if (allowsRemoteAccess(state, volume.spec.storageClass)) return
+
+  const nodes = dataReplicas(volume).map((replica) => replica.node)
+  refuseVolume(
+    volume,
+    `has no replica on ${node}, and allows only local access`,
+    `use it on ${nodes.join(' or ')}, or move a replica first: keelson volume replica migrate ${volume.meta.name} --node ${nodes.at(-1)} --to ${node}`,
+    'nodes without storage need a class with --access remote',
   )
 }
 

@@ -2,6 +2,7 @@
  * Rebuilds the replicas of long-offline nodes and long-failed pools from the surviving replicas. If
  * many nodes are offline, a network or coordinator failure is more likely, so healing pauses.
  */
+
 import { KeelsonError } from '@keelson/shared/errors'
 import { type Node, plural, type Replica, setCondition, type Volume } from '@keelson/shared/model'
 import { findConflict, type NodeLossPolicy, preemptOperations } from '../../../operations/index.ts'
@@ -18,6 +19,7 @@ import { refuseVolume } from '../../common/refuse.ts'
 import { isImageCopy } from '../image-copy/index.ts'
 import { addReplica } from '../replica/add.ts'
 import { longFailedPools } from '../replica/failed-pools.ts'
+import { gather, needsGathering, volumesToGather } from '../replica/gather.ts'
 import { findMovableReplica } from '../replica/move-source.ts'
 import { beginMove } from '../replica/move-start.ts'
 import { dataReplicas } from '../replica/preconditions.ts'
@@ -170,13 +172,14 @@ function replaceableVolumes(state: StateView, node: string): readonly string[] {
 
 /**
  * The volumes that need healing regardless of node state: they lack a replica, as after a node's
- * deletion, have two replicas in one failure domain, or have a replica without their snapshots.
+ * deletion, have two replicas in one failure domain, have a replica without their snapshots, or
+ * lack one beside their VM or its other volumes.
  */
 export function underReplicatedVolumes(state: StateView): readonly string[] {
   const names = volumesNeedingRepair(state.volumes).map(({ meta }) => meta.name)
-  return [...new Set([...names, ...volumesToCopySnapshotsFor(state)])].filter((name) =>
-    canHeal(state, name),
-  )
+  return [
+    ...new Set([...names, ...volumesToCopySnapshotsFor(state), ...volumesToGather(state)]),
+  ].filter((name) => canHeal(state, name))
 }
 
 function volumesToCopySnapshotsFor(state: StateView): readonly string[] {
@@ -219,8 +222,9 @@ export function decideHealVolume(
 
   const replacesLostReplica = node !== ''
   if (!replacesLostReplica && !lacksReplica(volume)) {
-    // Make one repair at a time: first replicas that share a failure domain, then the snapshots.
-    if (isCrowded(volume)) restoreSpread(draft, volume)
+    // Make one repair at a time: first where the replicas are, then the snapshots.
+    gather(draft, volume)
+    if (draft.get('volume', name) === volume && isCrowded(volume)) restoreSpread(draft, volume)
 
     const isUnchanged = draft.get('volume', name) === volume
     if (isUnchanged && volumesToCopySnapshotsFor(state).includes(name)) {
@@ -256,7 +260,9 @@ function isHealingDue(state: StateView, volume: string, node: string, now: numbe
 
   if (node === '') {
     return (
-      needsRepair(state.volumes.get(volume)!) || volumesToCopySnapshotsFor(state).includes(volume)
+      needsRepair(state.volumes.get(volume)!) ||
+      needsGathering(state, state.volumes.get(volume)!) ||
+      volumesToCopySnapshotsFor(state).includes(volume)
     )
   }
 

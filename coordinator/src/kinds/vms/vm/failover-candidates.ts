@@ -1,7 +1,9 @@
 /** Selects the VMs that have to restart on another node. */
+
 import type { Node, VirtualMachine } from '@keelson/shared/model'
 import { createSelection, type StateView } from '../../../state/index.ts'
 import { currentOffConfirmation } from '../../common/lookup.ts'
+import { vmsWithFailedDisks } from './failed-disks.ts'
 import { canRestartOnQuorateNode, showsNoQuorum } from './lost-quorum.ts'
 import { isHaltedOrDeleted, whyTiedToNode } from './pending-stop.ts'
 import { asOnHolderWithoutQuorum, whyNoQuorumFailover } from './quorum-failover.ts'
@@ -42,8 +44,10 @@ export function vmsWithoutQuorum(state: StateView): readonly string[] {
     ),
     // The node is online but has lost quorum, which another node has.
     ...vmsShowingNoQuorum(virtualMachines).filter((vm) => canRestartOnQuorateNode(state, vm)),
-    // The VM cannot start, because only other nodes have usable replicas.
-    ...startingVms(virtualMachines).filter((vm) => nodesForStrandedVm(state, vm).length > 0),
+    // Only other nodes have usable replicas.
+    ...[...startingVms(virtualMachines), ...vmsWithFailedDisks(state)].filter(
+      (vm) => nodesForStrandedVm(state, vm).length > 0,
+    ),
   ])
 
   return [...candidates, ...awaitingRelease.map(({ meta }) => meta.name)]
@@ -66,7 +70,7 @@ export function mayFailOver(vm: VirtualMachine): boolean {
 }
 
 function candidatesByPriority(vms: readonly VirtualMachine[]): string[] {
-  return vms
+  return [...new Set(vms)]
     .filter(mayFailOver)
     .sort((a, b) => b.spec.priority - a.spec.priority || (a.meta.name < b.meta.name ? -1 : 1))
     .map(({ meta }) => meta.name)

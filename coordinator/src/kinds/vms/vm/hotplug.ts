@@ -2,10 +2,14 @@
  * Checks that a VM's node can reach an added interface or disk, because the VM stays on that node.
  * Also detaches removed disks.
  */
+
 import type { VirtualMachine } from '@keelson/shared/model'
 import { sharedVolumeCheck, whyUnreachable } from '../../../placement/index.ts'
 import type { Draft, StateView } from '../../../state/index.ts'
-import { refusePrecondition } from '../../common/refuse.ts'
+import { hasLocalAccess, replicaNodes, type Stamp } from '../../../state/index.ts'
+import { refusalOf, refusePrecondition } from '../../common/refuse.ts'
+import { placeMovedReplica } from '../../storage/replica/move-target.ts'
+import { dataReplicas } from '../../storage/replica/preconditions.ts'
 import { isReplicated } from '../../storage/volume/attach.ts'
 import { isAssigned, releaseVolume } from '../../storage/volume/deferred-detach.ts'
 
@@ -14,7 +18,7 @@ import { isAssigned, releaseVolume } from '../../storage/volume/deferred-detach.
  * VM's node or its migration target cannot use one of them.
  */
 export function checkHotplug(
-  state: StateView,
+  { stamp, state }: Draft,
   before: VirtualMachine,
   after: VirtualMachine,
 ): void {
@@ -32,6 +36,9 @@ export function checkHotplug(
     const problem = [
       ...addedInterfaces.map(({ network }) => whyUnreachable(state, network, nodeName)),
       ...addedDisks.map(({ volume }) => whyNotAttachable(state, volume, nodeName)),
+      ...addedDisks.map(({ volume }) =>
+        whyNoReplica(state, stamp, volume, nodeName, targetNode !== ''),
+      ),
       // VMs that share a volume must run on one node. An unshared volume has no such check.
       ...addedDisks.map(({ volume }) =>
         sharedVolumeCheck(state, after.meta.name, volume)?.(nodeName),
@@ -75,4 +82,29 @@ function whyNotAttachable(state: StateView, name: string, node: string): string 
 
   const isLocal = volume.status.replicas.some((replica) => replica.node === node)
   return isLocal ? undefined : `volume "${name}" is on another node and is not replicated`
+}
+
+/** With local access, healing moves a replica to the VM's node, and the disk appears after that. */
+function whyNoReplica(
+  state: StateView,
+  stamp: Stamp,
+  name: string,
+  node: string,
+  isMigrating: boolean,
+): string | undefined {
+  const volume = state.volumes.get(name)
+  if (!volume || !hasLocalAccess(state, volume) || replicaNodes(volume).includes(node)) {
+    return undefined
+  }
+
+  const problem = `volume "${name}" has no replica there`
+  if (isMigrating) return `${problem}, and the VM is migrating`
+
+  // Only placement is asked, because the volume may not be ready to move yet.
+  const refusals = dataReplicas(volume).map((leaving) => {
+    const request = { stamp, volume: name, fromNode: leaving.node, toNode: node, toPool: '' }
+    return refusalOf(() => placeMovedReplica(state, volume, leaving, request))
+  })
+
+  return refusals.includes(undefined) ? undefined : `${problem}, and ${refusals[0]}`
 }

@@ -14,7 +14,7 @@ import { failoverDelayMs } from './failover-delay.ts'
 import {
   advanceDiskMoves,
   currentDiskMove,
-  localVolumesOf,
+  pendingDiskMoves,
   whyDiskMoveFailed,
 } from './local-disks.ts'
 import { liveMigrationTarget } from './migratability.ts'
@@ -97,22 +97,22 @@ function failIfDiskMoveFailed(draft: Draft, vm: VmRecord): StepResult<VmRecord> 
 }
 
 /**
- * Advances from moving the local disks to migrating the guest, by clearing `diskMoves` once all
- * disks have left the source node. Returns [VM to store], or undefined to keep waiting.
+ * Advances from moving the disks to migrating the guest, by clearing `diskMoves` once all
+ * disks are on the target node. Returns [VM to store], or undefined to keep waiting.
  */
 function endDiskMoves(draft: Draft, vm: VmRecord, { meta }: Operation): StepResult<VmRecord> {
   const { state } = draft
-  if (localVolumesOf(state, vm).length > 0) return undefined
+  if (pendingDiskMoves(state, vm).length > 0) return undefined
 
   const { diskMoves, ...vmWithDisksMoved } = vm
   // If live migration has become impossible, continuing would restart the guest on the target.
   // Record an error instead, which fails the operation on its next pass.
-  if (liveMigrationTarget(state, vmWithDisksMoved) === undefined) {
+  if (!diskMoves?.allowsRestart && liveMigrationTarget(state, vmWithDisksMoved) === undefined) {
     return [{ ...vm, diskMoves: { ...diskMoves!, error: 'it can no longer be migrated live' } }]
   }
 
-  // The last disk is on the target already, but its storage migration has yet to finish.
-  if (currentDiskMove(state, vm)?.phase === 'Running') return undefined
+  // The last disk has a replica on the target already, but its operation has yet to finish.
+  if (currentDiskMove(state, vm)) return undefined
 
   recordProgress(draft, meta.name, {
     message: `migrating from ${vm.status.node} to ${vm.status.targetNode}`,

@@ -1,7 +1,7 @@
 /** Tells the creator of a VM that a drain of its node would have to restart it. */
 import { needsLocalReplica, type VirtualMachine, type Volume } from '@keelson/shared/model'
 import { demandOfVm, fleetView, staticVmRules } from '../../../placement/index.ts'
-import { type Draft, engineOf, replicationProfileOf } from '../../../state/index.ts'
+import { type Draft, engineOf, hasLocalAccess, replicationProfileOf } from '../../../state/index.ts'
 import { isReplicated } from '../../storage/volume/attach.ts'
 import { isRunByAgent } from './agent-engine.ts'
 import { whyNotLiveMigratable, whyNotMigratableTo } from './migratability.ts'
@@ -74,6 +74,11 @@ function whyNoTarget(
       volume.status.replicas.some(({ node, role }) => node === name && role === 'Diskful'),
     )
 
+  // A libvirt VM takes replicas with local access along, to a node that has storage.
+  const hasLocalVolume = volumes.some((volume) => hasLocalAccess(state, volume))
+  const takesReplicas = (name: string): boolean =>
+    isLibvirt && state.nodeIndex.poolsOn(name).size > 0
+
   const candidates = spec.rules.nodes.length > 0 ? spec.rules.nodes : state.nodes.sortedIds()
   let firstObstacle: string | undefined
 
@@ -81,7 +86,8 @@ function whyNoTarget(
     if (name === status.node) continue
 
     const cannotRunDiskless = alwaysNeedsLocalReplicas || needsLocalReplica(state.nodes.get(name))
-    if (cannotRunDiskless && !hasAllReplicas(name)) continue
+    const needsReplicas = hasLocalVolume ? !takesReplicas(name) : cannotRunDiskless
+    if (needsReplicas && !hasAllReplicas(name)) continue
 
     const breaksRule = rules.some(({ check }) => check(view.fleet.nodeRow(name)) !== null)
     if (breaksRule) continue

@@ -5,7 +5,7 @@
  */
 
 import { KeelsonError } from '@keelson/shared/errors'
-import type { PlacementReport, VirtualMachine } from '@keelson/shared/model'
+import type { PlacementReport, VirtualMachine, Volume } from '@keelson/shared/model'
 import {
   endOperation,
   requireNoConflict,
@@ -13,7 +13,14 @@ import {
   startOperation,
 } from '../../../operations/index.ts'
 import { demandOfVm, type VmPlacement, vmWarnings } from '../../../placement/index.ts'
-import { createDraft, type Draft, type StateView, type VmRecord } from '../../../state/index.ts'
+import {
+  commonNodes,
+  createDraft,
+  type Draft,
+  replicaNodes,
+  type StateView,
+  type VmRecord,
+} from '../../../state/index.ts'
 import { assignmentRecordId } from '../../common/assignment.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
 import {
@@ -26,15 +33,19 @@ import { notPlaceable } from '../../common/refuse.ts'
 import { recordPlacementWarnings } from '../../common/warn.ts'
 import { isInFailedPool } from '../../storage/replica/failed-pools.ts'
 import { followsItsDisks } from '../../storage/replica/offline-move.ts'
+import { dataReplicas } from '../../storage/replica/preconditions.ts'
 import { detachFrom } from '../../storage/volume/attach.ts'
+import { mayLeaveFailedDiskLive } from './failed-disks.ts'
 import { failoverDelayMs } from './failover-delay.ts'
 import {
   type DiskMove,
+  type DiskMoveOptions,
   describeSnapshotsLeftBy,
+  followingVolumes,
   localVolumesOf,
   planDiskMoves,
   whyDisksCannotFollow,
-  withoutLocalDisks,
+  withoutDisks,
 } from './local-disks.ts'
 import { canRestartOnQuorateNode, nodesWithoutQuorum, volumesWithoutQuorum } from './lost-quorum.ts'
 import {
@@ -43,7 +54,13 @@ import {
   whyNotLiveMigratable,
 } from './migratability.ts'
 import { needsPlacement, runsOnAssignedNode } from './phase.ts'
-import { placeExistingVm, refuseVm, withDerivedStatus, withPlacement } from './place.ts'
+import {
+  placeExistingVm,
+  refuseVm,
+  tryPlaceVmOnNode,
+  withDerivedStatus,
+  withPlacement,
+} from './place.ts'
 import { asOnHolderWithoutQuorum, whyNoQuorumFailover } from './quorum-failover.ts'
 import { reservationWithGuest } from './reservation.ts'
 import { nodesForStrandedVm } from './stranded.ts'
@@ -95,7 +112,11 @@ export function decideMoveVirtualMachine(
   return draft.decision({ name, ...migrateVm(draft, { ...command, leaveSnapshots }) })
 }
 
-type MigrationRequest = Omit<CommandOf<'MoveVirtualMachine'>, 'type'>
+type MigrationRequest = Omit<CommandOf<'MoveVirtualMachine'>, 'type'> &
+  Pick<DiskMoveOptions, 'vacatesNode'> & {
+    /** The target must have the VM's replicas already. */
+    readonly movesNoReplicas?: boolean
+  }
 
 /**
  * Migrates or fails over a VM within a larger decision. Any refusal precedes the first write.
@@ -128,9 +149,12 @@ export function migrateVm(draft: Draft, request: MigrationRequest): StartedMigra
     return restartElsewhere(draft, vm, request, excludedNodes, 'quorum')
   }
 
-  // The VM cannot start on its node, because only other nodes have usable replicas.
+  // The VM cannot start or stay on its node, because only other nodes have usable replicas.
   const usableNodes = nodesForStrandedVm(state, vm)
   if (isAutomaticFailover && usableNodes.length > 0) {
+    const live = mayLeaveFailedDiskLive(state, vm) && tryLiveMigration(draft, vm, usableNodes)
+    if (live) return live
+
     const unusableNodes = state.nodes
       .sortedIds()
       .filter((candidate) => !usableNodes.includes(candidate))
@@ -142,6 +166,18 @@ export function migrateVm(draft: Draft, request: MigrationRequest): StartedMigra
   if (isAutomaticFailover && !isFenced) refuseVm(name, `does not need to fail over from ${node}`)
 
   return moveToBestNode(draft, vm, request, { isFencedByQuorum, isFenced })
+}
+
+/** Starts a live migration to the first of the nodes that can take the VM, if there is one. */
+function tryLiveMigration(
+  draft: Draft,
+  vm: VirtualMachine,
+  nodes: readonly string[],
+): StartedMigration | undefined {
+  const unfit = incompatibleMigrationTargets(draft.state, vm)
+  const limits = { excludedNodes: [vm.status.node, ...unfit.keys()], isFailover: true }
+  const placement = placeExistingVm(draft.state, vm, limits, /* explain */ false)
+  return nodes.includes(placement.node) ? startMigration(draft, vm, placement) : undefined
 }
 
 /**
@@ -197,7 +233,17 @@ function moveToBestNode(
   // `unfit` has the nodes that cannot receive the guest live. They are chosen only as a last
   // resort.
   const unfit = isRunning && !obstacle ? incompatibleMigrationTargets(state, vm) : NO_NODES
-  const placement = placeElsewhere(state, vm, { dryRun, isFailover: isFenced, toNode, unfit })
+  const best = placeElsewhere(state, vm, { dryRun, isFailover: isFenced, toNode, unfit })
+  const placement = (best.node === '' && placeOnOtherReplica(state, vm, toNode, unfit)) || best
+
+  // A running guest must not leave for a node on which it could not attach its volumes.
+  const lacksReplica = (volume: Volume): boolean => !replicaNodes(volume).includes(placement.node)
+  if (isRunning && followingVolumes(state, vm).some(lacksReplica)) {
+    const canFollow = !request.movesNoReplicas && !whyDisksCannotFollow(state, vm)
+    if (canFollow) return migrateWithDisks(draft, vm, { ...request, withLocalDisks: false })
+    if (placement.node !== '') refuseVm(name, `has a volume without a replica on ${placement.node}`)
+  }
+
   if (placement.node === '') throw notPlaceable(placement.report)
 
   const problem = unfit.get(placement.node)
@@ -209,6 +255,33 @@ function moveToBestNode(
 
   if (isFencedByQuorum) recordQuorumLoss(draft, vm)
   return reassignNode(draft, vm, placement, request)
+}
+
+/**
+ * Places a VM on another node with all its replicas, whatever that leaves it to fail over to. Under
+ * an N+1 guarantee, a VM with two replicas could otherwise never leave a node for maintenance.
+ */
+function placeOnOtherReplica(
+  state: StateView,
+  vm: VirtualMachine,
+  toNode: string,
+  unfit: ReadonlyMap<string, string>,
+): VmPlacement | undefined {
+  const { spec, status } = vm
+  const volumes = followingVolumes(state, vm)
+  const readyNodesOf = (volume: Volume): string[] =>
+    dataReplicas(volume).flatMap(({ node, phase }) => (phase === 'Ready' ? node : []))
+
+  for (const node of commonNodes(volumes, readyNodesOf)) {
+    const isAllowed = spec.rules.nodes.length === 0 || spec.rules.nodes.includes(node)
+    if (node === status.node || unfit.has(node) || !isAllowed) continue
+    if (toNode !== '' && node !== toNode) continue
+
+    const placement = tryPlaceVmOnNode(state, withoutDisks(vm, volumes), node)
+    if (placement) return { ...placement, standbyNode: '' }
+  }
+
+  return undefined
 }
 
 /** Refuses a live migration, and suggests --with-local-disks if local volumes are the obstacle. */
@@ -256,7 +329,7 @@ function reassignNode(
 interface StartedMigration {
   readonly operation?: string
   readonly report: PlacementReport
-  /** The snapshots that cannot follow the VM's disks, and the copies that are not thin. */
+  /** The replicas that move, the snapshots that cannot, and the copies that are not thin. */
   readonly notes?: readonly string[]
 }
 
@@ -299,7 +372,7 @@ function restartElsewhere(
 /** How many targets are checked for pool space before a migration with disks is refused. */
 const MAX_TARGET_ATTEMPTS = 16
 
-/** Starts a live migration that takes the VM's single-replica disks along. */
+/** Starts a migration that first brings the VM's disks or replicas to the target. */
 function migrateWithDisks(
   draft: Draft,
   vm: VirtualMachine,
@@ -307,12 +380,18 @@ function migrateWithDisks(
 ): StartedMigration {
   const { diskBandwidthBytesPerSecond: bandwidthBytesPerSecond = 0 } = request
   const { state } = draft
-  const vmWithoutDisks = withoutLocalDisks(state, vm)
-  const reason =
-    whyNotLiveMigratable(state, vmWithoutDisks)?.message ?? whyDisksCannotFollow(state, vm)
+  const vmWithoutDisks = withoutDisks(vm, followingVolumes(state, vm, request))
+  const allowsRestart = request.allowRestart === true && !request.withLocalDisks
+  const obstacle = allowsRestart ? undefined : whyNotLiveMigratable(state, vmWithoutDisks)
+  const reason = obstacle?.message ?? whyDisksCannotFollow(state, vm)
   if (reason !== undefined) refuseVm(vm.meta.name, `cannot be migrated live: ${reason}`)
 
-  const { moves, placement } = findTargetWithDisks(draft, vm, vmWithoutDisks, request)
+  const { moves, placement } = findTargetWithDisks(draft, vm, vmWithoutDisks, {
+    ...request,
+    allowRestart: allowsRestart,
+  })
+  if (moves.length === 0) return startMigration(draft, vm, placement)
+
   const leftSnapshots = describeSnapshotsLeftBy(state, moves)
   if (leftSnapshots.length > 0 && !request.leaveSnapshots) {
     refuseVm(
@@ -323,9 +402,16 @@ function migrateWithDisks(
   }
 
   const reservedSpace = moves.flatMap((move) => move.reservedSpace)
-  const withDisks = { ...vm, diskMoves: { bandwidthBytesPerSecond, reservedSpace } }
-  const warnings = moves.flatMap(({ warning }) => warning ?? [])
-  return { ...startMigration(draft, withDisks, placement), notes: [...leftSnapshots, ...warnings] }
+  const sources = moves.map(({ fromNode, id }) => ({ volume: id, node: fromNode }))
+  const diskMoves = { bandwidthBytesPerSecond, reservedSpace, sources, allowsRestart }
+  const notes = moves.flatMap(({ fromNode, id, isReplicaMove, warning }) =>
+    isReplicaMove
+      ? `the replica of volume "${id}" on ${fromNode} moves to ${placement.node} first`
+      : (warning ?? []),
+  )
+
+  const started = startMigration(draft, { ...vm, diskMoves }, placement)
+  return { ...started, notes: [...leftSnapshots, ...notes] }
 }
 
 /**
@@ -341,7 +427,7 @@ function findTargetWithDisks(
   const { dryRun = false, toNode } = request
 
   // The nodes to avoid, each with its reason. Every failed attempt adds one node.
-  const unfit = new Map(incompatibleMigrationTargets(state, vm))
+  const unfit = new Map(request.allowRestart ? NO_NODES : incompatibleMigrationTargets(state, vm))
   for (let attempt = 1; ; attempt++) {
     const placement = placeElsewhere(state, vmWithoutDisks, { dryRun, toNode, unfit })
     if (placement.node === '') throw notPlaceable(placement.report)
@@ -353,7 +439,7 @@ function findTargetWithDisks(
     }
 
     try {
-      return { moves: planDiskMoves(state, stamp, vm, placement.node), placement }
+      return { moves: planDiskMoves(state, stamp, vm, placement.node, request), placement }
     } catch (error) {
       const isLastAttempt = toNode !== '' || attempt === MAX_TARGET_ATTEMPTS
       if (!(error instanceof KeelsonError) || isLastAttempt) throw error

@@ -10,17 +10,20 @@ import { isOnline } from '../../common/lookup.ts'
 import { replicasWithAllWrites } from '../../storage/replica/current-replicas.ts'
 import { isInFailedPool } from '../../storage/replica/failed-pools.ts'
 import { showsAttachRefusal, unattachedVolumes } from './attach-refusal.ts'
+import { failedDisksOf } from './failed-disks.ts'
 
 /**
  * The nodes to which a stranded VM could move. A VM is stranded if its node is online, but cannot
- * attach or open some of its volumes. Each returned node has a usable replica of all those volumes.
+ * attach or open some of its volumes, or has lost their disks under the guest. Each returned node
+ * has a usable replica of all those volumes.
  * Empty if the VM is not stranded.
  */
 export function nodesForStrandedVm(state: StateView, vm: VirtualMachine): readonly string[] {
   if (!isOnline(state, vm.status.node)) return []
 
   const refused = showsAttachRefusal(vm) ? unattachedVolumes(state, vm) : []
-  const blockedVolumes = [...refused, ...volumesInFailedPools(state, vm)]
+  const failed = failedDisksOf(state, vm).map(({ meta }) => meta.name)
+  const blockedVolumes = [...refused, ...failed, ...volumesInFailedPools(state, vm)]
   const usableNodesPerVolume = blockedVolumes.map((name) =>
     replicasWithAllWrites(state, state.volumes.get(name)!).flatMap(({ node, phase }) =>
       phase === 'Ready' ? node : [],

@@ -108,7 +108,7 @@ export function decideUpdateVirtualMachine(
   // Only a whole new spec can add or remove disks and interfaces, or change other settings.
   if (command.spec) {
     requireFloatingIpInterfaces(draft, before)
-    checkHotplug(state, before, next)
+    checkHotplug(draft, before, next)
     refuseUnsupported(state, next, before)
     detachRemovedDisks(draft, before)
   }

@@ -91,6 +91,61 @@ export function failureDomainModeToJSON(object: FailureDomainMode): string {
   }
 }
 
+/** Which nodes may use a replicated volume. */
+export const VolumeAccess = {
+  /** VOLUME_ACCESS_UNSPECIFIED - Defaults to LOCAL. */
+  VOLUME_ACCESS_UNSPECIFIED: 0,
+  /** VOLUME_ACCESS_LOCAL - Only nodes with a replica. */
+  VOLUME_ACCESS_LOCAL: 1,
+  /**
+   * VOLUME_ACCESS_REMOTE - Also other nodes, as diskless clients. That needs DRBD 9.2.19 or 9.3.3, and a failover from
+   * such a node needs all replicas.
+   */
+  VOLUME_ACCESS_REMOTE: 2,
+  UNRECOGNIZED: -1,
+} as const;
+
+export type VolumeAccess = typeof VolumeAccess[keyof typeof VolumeAccess];
+
+export namespace VolumeAccess {
+  export type VOLUME_ACCESS_UNSPECIFIED = typeof VolumeAccess.VOLUME_ACCESS_UNSPECIFIED;
+  export type VOLUME_ACCESS_LOCAL = typeof VolumeAccess.VOLUME_ACCESS_LOCAL;
+  export type VOLUME_ACCESS_REMOTE = typeof VolumeAccess.VOLUME_ACCESS_REMOTE;
+  export type UNRECOGNIZED = typeof VolumeAccess.UNRECOGNIZED;
+}
+
+export function volumeAccessFromJSON(object: any): VolumeAccess {
+  switch (object) {
+    case 0:
+    case "VOLUME_ACCESS_UNSPECIFIED":
+      return VolumeAccess.VOLUME_ACCESS_UNSPECIFIED;
+    case 1:
+    case "VOLUME_ACCESS_LOCAL":
+      return VolumeAccess.VOLUME_ACCESS_LOCAL;
+    case 2:
+    case "VOLUME_ACCESS_REMOTE":
+      return VolumeAccess.VOLUME_ACCESS_REMOTE;
+    case -1:
+    case "UNRECOGNIZED":
+    default:
+      return VolumeAccess.UNRECOGNIZED;
+  }
+}
+
+export function volumeAccessToJSON(object: VolumeAccess): string {
+  switch (object) {
+    case VolumeAccess.VOLUME_ACCESS_UNSPECIFIED:
+      return "VOLUME_ACCESS_UNSPECIFIED";
+    case VolumeAccess.VOLUME_ACCESS_LOCAL:
+      return "VOLUME_ACCESS_LOCAL";
+    case VolumeAccess.VOLUME_ACCESS_REMOTE:
+      return "VOLUME_ACCESS_REMOTE";
+    case VolumeAccess.UNRECOGNIZED:
+    default:
+      return "UNRECOGNIZED";
+  }
+}
+
 /** A named set of rules, chosen by volumes. */
 export interface StorageClass {
   /** Resource metadata. */
@@ -126,7 +181,11 @@ export interface StorageClassSpec {
     | DiskLimits
     | undefined;
   /** Use only encrypted pools. It cannot be turned off while a volume uses the class. */
-  encrypted?: boolean | undefined;
+  encrypted?:
+    | boolean
+    | undefined;
+  /** Which nodes may attach the volumes; absent means LOCAL. A change ends no attachment. */
+  access?: VolumeAccess | undefined;
 }
 
 /** I/O limits of one disk, for reads and writes together. */
@@ -383,6 +442,7 @@ function createBaseStorageClassSpec(): StorageClassSpec {
     filesystem: "",
     vmDiskLimits: undefined,
     encrypted: undefined,
+    access: undefined,
   };
 }
 
@@ -421,6 +481,9 @@ export const StorageClassSpec: MessageFns<StorageClassSpec> = {
     }
     if (message.encrypted !== undefined) {
       writer.uint32(80).bool(message.encrypted);
+    }
+    if (message.access !== undefined) {
+      writer.uint32(88).int32(message.access);
     }
     return writer;
   },
@@ -528,6 +591,14 @@ export const StorageClassSpec: MessageFns<StorageClassSpec> = {
             message.encrypted = reader.bool();
             continue;
           }
+          case 11: {
+            if (tag !== 88) {
+              break;
+            }
+
+            message.access = reader.int32() as any;
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -572,6 +643,7 @@ export const StorageClassSpec: MessageFns<StorageClassSpec> = {
         ? DiskLimits.fromJSON(object.vm_disk_limits)
         : undefined,
       encrypted: isSet(object.encrypted) ? globalThis.Boolean(object.encrypted) : undefined,
+      access: isSet(object.access) ? volumeAccessFromJSON(object.access) : undefined,
     };
   },
 
@@ -607,6 +679,9 @@ export const StorageClassSpec: MessageFns<StorageClassSpec> = {
     if (message.encrypted !== undefined) {
       obj.encrypted = message.encrypted;
     }
+    if (message.access !== undefined) {
+      obj.access = volumeAccessToJSON(message.access);
+    }
     return obj;
   },
 
@@ -629,6 +704,7 @@ export const StorageClassSpec: MessageFns<StorageClassSpec> = {
       ? DiskLimits.fromPartial(object.vmDiskLimits)
       : undefined;
     message.encrypted = object.encrypted ?? undefined;
+    message.access = object.access ?? undefined;
     return message;
   },
 };
