@@ -69,6 +69,28 @@ describe('three replicas', () => {
     await cluster.untilVolume('data', isEqual)
   })
 
+  it('resync the second peer to return, if both were lost at the first write', async () => {
+    await keelson('volume create gap --size 16MiB --replicas 3 --pool fast')
+    await cluster.untilVolume('gap', isEqual)
+    await keelson('volume attach gap --node n1')
+
+    // DRBD finds the loss in the ping before a new data generation, and drops that generation.
+    const block = 'dd if=/dev/urandom of=/run/keelson/volumes/gap bs=4k count=1 oflag=direct'
+    lab.cut('n1', 'n2')
+    lab.cut('n1', 'n3')
+    const writing = host('n1').ok(block)
+    await host('n1').waitFor('drbdsetup show gap | grep -qE "quorum\\s+3;"')
+
+    lab.heal('n1', 'n2')
+    await writing
+    await host('n1').ok(`${block} seek=1`)
+    lab.heal('n1', 'n3')
+    await cluster.untilVolume('gap', isRedundant)
+    await storage.expectEqualBytes('gap')
+    await keelson('volume detach gap')
+    await keelson('volume delete gap')
+  })
+
   it('serve all data on another node after the primary loses power', async () => {
     // Its last report says that it lost its peers, which must not make their data count as old.
     await cluster.untilVolume('data', isRedundant)

@@ -2,11 +2,13 @@
  * Begins the data generation that DRBD 9 can omit when a primary loses its peers.
  *
  * DRBD pings the peers before it begins a generation, as at the first I/O after a promotion. If
- * that ping costs it quorum, it drops the generation for good. With quorum off it would then write
- * alone in the old one, and its peer would return as UpToDate without those writes.
+ * that ping costs it quorum, it drops the generation for good. It would then write on in the old
+ * one, and a peer that is still absent would return as UpToDate without those writes.
  */
+
 import { isLinked } from '@keelson/shared/model'
 import type { ResourceContext } from './context.ts'
+import { reconnect } from './handshake.ts'
 import type { KernelPeer, KernelResource } from './kernel/index.ts'
 
 /**
@@ -40,6 +42,19 @@ export async function ensureGeneration(resource: ResourceContext): Promise<void>
   }
 
   await begin(resource)
+}
+
+/** Has DRBD begin a generation when the frozen primary resumes, if an absent peer needs that. */
+export async function requestGeneration(resource: ResourceContext, nodeId: number): Promise<void> {
+  const { config, context } = resource
+  const kernel = await context.watch.read(config.name)
+
+  // The loss of a peer makes a generation due, and DRBD keeps it due while I/O is suspended.
+  if (kernel && (await findAbsentEqualPeers(resource, kernel)).length > 0) {
+    await reconnect(context, config.name, nodeId)
+  }
+
+  await resource.remember({ isGenerationRequested: true })
 }
 
 async function begin({ config, context, signal }: ResourceContext): Promise<void> {

@@ -548,3 +548,38 @@ describe('the quorum setting', () => {
     expect(stepOf({ primary: true, quorum: true }, change)).toBe(undefined)
   })
 })
+
+describe('a frozen primary with two peers', () => {
+  const wanted = { primary: true, peers: TWO_PEERS, copies: 2, quorum: true }
+
+  function stepOf(state: string, hasQuorum: boolean, change: Partial<ResourceRecord>) {
+    const reported = kernel(state)
+    const device = { ...reported.device!, quorum: hasQuorum }
+    const input = { kernel: { ...reported, device }, record: { ...RECORD, ...change } }
+    return planResourceStep(situation(undefined, wanted, input))?.step
+  }
+
+  const alone = 'Primary UpToDate; Connecting; Connecting'
+  const withOne = `Primary UpToDate; ${SOURCE}; Connecting`
+
+  it('requires all replicas', () => {
+    expect(stepOf(alone, false, { quorum: 2 })).toBe('setQuorum')
+    expect(stepOf(alone, false, { quorum: 3 })).toBeUndefined()
+  })
+
+  it('asks for a data generation once, when the first peer is back', () => {
+    const requested = { quorum: 2, isGenerationRequested: true }
+    expect(stepOf(withOne, false, { quorum: 3 })).toBe('requestGeneration')
+    expect(stepOf(alone, false, requested)).toBeUndefined()
+    expect(stepOf(withOne, true, requested)).toBe('remember')
+  })
+
+  it('does not reconnect a peer during the exchange of bitmaps', () => {
+    const exchanging = 'Primary UpToDate; Connected WFBitMapS Secondary UpToDate; Connecting'
+    expect(stepOf(exchanging, false, { quorum: 3 })).toBeUndefined()
+  })
+
+  it('returns to its usual quorum when both are back', () => {
+    expect(stepOf(`Primary UpToDate; ${SOURCE}; ${SOURCE}`, true, { quorum: 3 })).toBe('setQuorum')
+  })
+})

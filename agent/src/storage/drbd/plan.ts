@@ -2,8 +2,10 @@
  * Plans the next step that brings a DRBD resource to its desired state. Pure; a table in the tests
  * lists what is done, and never done, in each state.
  */
+
 import { type DesiredPeer, isLinked, sameData } from '@keelson/shared/model'
 import type { ResourceConfig } from './driver.ts'
+import { findPeerToReconnect, mayResumeWithoutPeer, quorumSettingNow } from './held-writes.ts'
 import {
   canClearOutOfSyncBlocks,
   findDisputedPeer,
@@ -33,6 +35,7 @@ export type StepName =
   | 'takeDown'
   | 'endPreparation'
   | 'setQuorum'
+  | 'requestGeneration'
   | 'makeMetadata'
   | 'configure'
   | 'attach'
@@ -124,21 +127,18 @@ export function planResourceStep(input: ResourcePlanInput): PendingResourceStep 
 }
 
 /** Plans a change of the quorum setting. A resource that is down gets it when it comes up. */
-function planQuorum({
-  config,
-  kernel,
-  profile,
-  record,
-}: ResourcePlanInput): PendingResourceStep | undefined {
+function planQuorum(input: ResourcePlanInput): PendingResourceStep | undefined {
+  const { kernel, record } = input
   if (record === undefined || kernel?.device === undefined) return undefined
 
-  const setting = quorumSettingOf(config.replication, profile)
+  const setting = quorumSettingNow(input)
   if (record.quorum !== setting) return { step: 'setQuorum', text: 'has another quorum setting' }
 
   const mayResume = setting === QUORUM_OFF && kernel.device.disk === 'UpToDate'
   if (mayResume && isFrozenByFencing(kernel)) return { step: 'setQuorum', text: 'is still frozen' }
 
-  return undefined
+  const text = 'needs a new data generation before it writes again'
+  return findPeerToReconnect(input) && { step: 'requestGeneration', text }
 }
 
 /**
@@ -235,6 +235,7 @@ export function findRecordUpdates(input: ResourcePlanInput): Partial<ResourceRec
     verifyToken: startedVerifyToken(input, record),
     twoPrimariesUntil: dualPrimaryDeadline,
     wasShared: wasRecentlyDualPrimary,
+    isGenerationRequested: record.isGenerationRequested === true && mayResumeWithoutPeer(input),
     // A request to promote without quorum is used up once this node is Primary.
     ...(quorumOverride !== undefined && kernel.role === 'Primary' && { quorumOverride }),
   }
@@ -242,6 +243,7 @@ export function findRecordUpdates(input: ResourcePlanInput): Partial<ResourceRec
   // A record without an optional field must compare equal to one where it is false or empty.
   const recordedFields = {
     wasShared: false,
+    isGenerationRequested: false,
     lacksOwnData: false,
     unconfirmedTargets: [],
     ...record,

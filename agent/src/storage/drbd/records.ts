@@ -31,6 +31,8 @@ export interface ResourceRecord {
   readonly configHash: string
   /** The quorum setting that the kernel was last given; unset while that is unknown. */
   readonly quorum?: QuorumSetting | undefined
+  /** DRBD will begin a data generation when this frozen primary resumes. */
+  readonly isGenerationRequested?: boolean
   /** The agent may have promoted the resource for a step of its own, and must demote it again. */
   readonly isPreparing?: boolean
   /** Metadata was created on the backing device. From then on, missing metadata is data loss. */

@@ -1,4 +1,5 @@
 /** Performs each step that the DRBD planner can choose. */
+
 import { KeelsonError } from '@keelson/shared/errors'
 import { isLinked } from '@keelson/shared/model'
 import { ensureDeviceLink } from '../pools/index.ts'
@@ -8,7 +9,9 @@ import { drbdadm, type ResourceContext, stepRetryKey } from './context.ts'
 import { makeMetadata } from './create-metadata.ts'
 import { failIo, renewLostConnections } from './force-demotion.ts'
 import { confirmFirstSync, isUnwritten, resolveDispute } from './handshake.ts'
+import { findPeerToReconnect, quorumSettingNow } from './held-writes.ts'
 import { requireClosed, rethrowWithHolders } from './in-use.ts'
+import { requestGeneration } from './lost-generation.ts'
 import { resendSkippedWrites, setSyncPaused, startOnlineVerify } from './peer-steps.ts'
 import {
   canAutoResolveSplitBrain,
@@ -29,7 +32,7 @@ import {
   makePrimary,
   promoteInNewGeneration,
 } from './preparation.ts'
-import { copiesOf, quorumSettingOf } from './quorum-setting.ts'
+import { copiesOf } from './quorum-setting.ts'
 import { restartInitialSync } from './restart-sync.ts'
 import { setQuorum } from './set-quorum.ts'
 import { awaitsSyncSource } from './sync-source.ts'
@@ -47,8 +50,14 @@ export const MAX_BACKOFF_IN_USE_MS = 15_000
 export const STEPS: Readonly<Record<StepName, Step>> = {
   takeDown,
   endPreparation,
-  setQuorum: (resource) =>
-    setQuorum(resource, quorumSettingOf(resource.config.replication, resource.context.profile)),
+  setQuorum: applyQuorum,
+  async requestGeneration(resource) {
+    const peer = findPeerToReconnect(planInputOf(resource))
+    if (peer === undefined) return
+
+    await requestGeneration(resource, peer.nodeId)
+    await applyQuorum(resource)
+  },
   makeMetadata,
   configure: configureResource,
   attach: (resource) => withBackoff(resource, 'attach', () => attach(resource)),
@@ -114,6 +123,10 @@ async function withBackoff(
     throw error
   })
   if (hadEffect) attempts.forget(key)
+}
+
+function applyQuorum(resource: ResourceContext): Promise<void> {
+  return setQuorum(resource, quorumSettingNow(planInputOf(resource)))
 }
 
 /** Reattaches a detached disk by reapplying the configuration. Returns whether that worked. */

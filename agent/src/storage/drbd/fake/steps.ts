@@ -1,7 +1,9 @@
 /** Performs the real DRBD planner's steps on a simulated kernel. */
+
 import { KeelsonError } from '@keelson/shared/errors'
 import type { FakeVolume } from '../../pools/index.ts'
 import type { ResourceConfig } from '../driver.ts'
+import { findPeerToReconnect, quorumSettingNow } from '../held-writes.ts'
 import { dataBytes } from '../metadata-size.ts'
 import {
   canAutoResolveSplitBrain,
@@ -17,7 +19,7 @@ import {
   needsNewGeneration,
   overridesQuorum,
 } from '../plan-role.ts'
-import { QUORUM_OFF, quorumSettingOf } from '../quorum-setting.ts'
+import { QUORUM_OFF, type QuorumSetting, quorumSettingOf } from '../quorum-setting.ts'
 import { peerRecordsOf, type ResourceRecord } from '../records.ts'
 import { awaitsSyncSource, newDiskFields } from '../sync-source.ts'
 import { usesFencing } from './fencing.ts'
@@ -81,7 +83,8 @@ export const FAKE_STEPS: Readonly<Record<StepName, FakeStep>> = {
   },
   // The fake's steps are atomic, so none leaves a promotion behind.
   endPreparation: () => RETRY_LATER,
-  setQuorum,
+  setQuorum: (resource) => setQuorum(resource, quorumSettingNow(resource.situation)),
+  requestGeneration,
   makeMetadata: createMetadata,
   configure,
   attach: (resource) => configure(resource) && !resource.situation.record?.lacksOwnData,
@@ -163,10 +166,21 @@ function failIo(resource: Pick<FakeResourceContext, 'fabric' | 'group'>, member:
   member.primary = member.open
 }
 
-function setQuorum(resource: FakeResourceContext): boolean {
-  const { fabric, group, config, remember } = resource
+/** The fake drops no generation, but the reconnect takes its time. */
+function requestGeneration(resource: FakeResourceContext): boolean {
+  const { fabric, group, config, situation, remember } = resource
   const member = memberOf(resource)
-  const setting = quorumSettingOf(config.replication, fabric.profile)
+  const peer = findPeerToReconnect(situation)
+  const link = activeLinks(group, member).find((one) => nodeOf(peerOf(one, member)) === peer?.name)
+  if (link) dropLink(fabric, group, link)
+
+  remember({ isGenerationRequested: true })
+  return setQuorum(resource, quorumSettingOf(config.replication, fabric.profile))
+}
+
+function setQuorum(resource: FakeResourceContext, setting: QuorumSetting): boolean {
+  const { fabric, group, remember } = resource
+  const member = memberOf(resource)
   changeSetting(group, member, setting)
   if (setting === QUORUM_OFF) member.isFrozen = false
 

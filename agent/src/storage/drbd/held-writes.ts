@@ -1,0 +1,52 @@
+/**
+ * Decides when a frozen primary must begin a data generation before it writes again. Pure.
+ *
+ * DRBD 9 can drop the generation that was due when it lost quorum (`lost-generation.ts`). It would
+ * resume with the first peer that returns, and take the next one for UpToDate without a resync. So
+ * a frozen primary requires all of its replicas, until it has asked for that generation again.
+ */
+
+import { isLinked } from '@keelson/shared/model'
+import type { KernelPeer } from './kernel/index.ts'
+import type { RoleInput } from './plan-role.ts'
+import { copiesOf, hasEnoughDisks, type QuorumSetting, quorumSettingOf } from './quorum-setting.ts'
+
+/** The quorum setting that the kernel should have now. */
+export function quorumSettingNow(input: RoleInput): QuorumSetting {
+  return holdsWrites(input)
+    ? dataReplicaCount(input)
+    : quorumSettingOf(input.config.replication, input.profile)
+}
+
+/** A peer whose reconnect makes DRBD begin the generation, once enough disks are back. */
+export function findPeerToReconnect(input: RoleInput): KernelPeer | undefined {
+  const { config, kernel, profile } = input
+  if (!kernel || !holdsWrites(input)) return undefined
+  if (!hasEnoughDisks(kernel, quorumSettingOf(config.replication, profile))) return undefined
+
+  // A reconnect during a bitmap exchange would drop the bitmap.
+  return kernel.peers.find(
+    (peer) => isLinked(peer) && peer.disk === 'UpToDate' && peer.replication === 'Established',
+  )
+}
+
+/** Whether the node is a primary without quorum that could resume without one of its peers. */
+export function mayResumeWithoutPeer(input: RoleInput): boolean {
+  const { config, kernel, profile } = input
+  if (kernel?.role !== 'Primary' || kernel.device?.quorum !== false) return false
+  if (!config.replication.primary || kernel.device.disk !== 'UpToDate') return false
+
+  // Disconnecting two primaries would cause a split brain.
+  if (kernel.peers.some(({ role }) => role === 'Primary')) return false
+
+  const copies = copiesOf(quorumSettingOf(config.replication, profile))
+  return copies > 0 && copies < dataReplicaCount(input)
+}
+
+function holdsWrites(input: RoleInput): boolean {
+  return mayResumeWithoutPeer(input) && !input.record?.isGenerationRequested
+}
+
+function dataReplicaCount({ config }: RoleInput): number {
+  return 1 + config.replication.peers.filter(({ role }) => role === 'Diskful').length
+}
