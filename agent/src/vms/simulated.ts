@@ -15,6 +15,7 @@ import { type DesiredVm, readDesiredVm, specOf, volumesOf } from './spec.ts'
 import {
   LIVE_MIGRATION_CAPABILITY,
   plainReport,
+  removalReport,
   TPM_CAPABILITY,
   WATCHDOG_CAPABILITY,
 } from './status.ts'
@@ -128,7 +129,8 @@ export function simulateVms({ clock, cluster, wake }: DriverContext): BatchDrive
       return reportRunning('Running')
     }
 
-    if (!spec?.isRunning) return plainReport(spec ? 'Ready' : 'Absent', 'Stopped', '')
+    if (!spec) return removalReport(desired.removalId)
+    if (!spec.isRunning) return plainReport('Ready', 'Stopped', '')
 
     if (order?.role === 'Waits' && guest.startedAt === undefined) {
       return plainReport('Pending', 'Starting', `waiting for ${order.peer.node} to release the VM`)

@@ -74,7 +74,7 @@ async function withChannel<T>(
     call: (method, request, timeoutMs = options.timeoutMs) =>
       callUnary(channel, method, request, { ...options, timeoutMs }).catch(explainFailure),
     collect: (method, request) =>
-      toArray(callStream(channel, method, request, options)).catch(explainFailure),
+      Array.fromAsync(callStream(channel, method, request, options)).catch(explainFailure),
     async list(namespace, type) {
       return (await talos.collect(StateService.list, { namespace, type })).map(({ resource }) => ({
         id: resource?.metadata?.id ?? '',
@@ -89,12 +89,6 @@ async function withChannel<T>(
   } finally {
     channel.close()
   }
-}
-
-async function toArray<T>(stream: AsyncIterable<T>): Promise<T[]> {
-  const items: T[] = []
-  for await (const item of stream) items.push(item)
-  return items
 }
 
 /** Talos also answers PERMISSION_DENIED for a resource type that its version lacks. */

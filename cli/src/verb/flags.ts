@@ -88,37 +88,23 @@ function positiveSize(bytes: number): bigint {
   return BigInt(bytes)
 }
 
-/** A whole number from `least` to `most`. */
-export function wholeNumber(
-  placeholder: string,
-  summary: string,
-  [least, most]: readonly [number, number],
-) {
-  return valueFlag(placeholder, summary, (value) => {
-    const number = Number(value)
-    if (!/^-?\d+$/.test(value) || number < least || number > most) {
-      throw usageError(`"${value}" is not a whole number from ${least} to ${most}`)
-    }
+function numberFlag(noun: string, syntax: RegExp) {
+  return (placeholder: string, summary: string, [least, most]: readonly [number, number]) =>
+    valueFlag(placeholder, summary, (value) => {
+      const number = Number(value)
+      if (!syntax.test(value) || number < least || number > most) {
+        throw usageError(`"${value}" is not a ${noun} from ${least} to ${most}`)
+      }
 
-    return number
-  })
+      return number
+    })
 }
+
+/** A whole number from `least` to `most`. */
+export const wholeNumber = numberFlag('whole number', /^-?\d+$/)
 
 /** A number with decimals from `least` to `most`. */
-export function decimal(
-  placeholder: string,
-  summary: string,
-  [least, most]: readonly [number, number],
-) {
-  return valueFlag(placeholder, summary, (value) => {
-    const number = Number(value)
-    if (!/^\d+(\.\d+)?$/.test(value) || number < least || number > most) {
-      throw usageError(`"${value}" is not a number from ${least} to ${most}`)
-    }
-
-    return number
-  })
-}
+export const decimal = numberFlag('number', /^\d+(\.\d+)?$/)
 
 /** Milliseconds, written as "30s", "5m" or "7d"; 0 is refused. */
 export function durationMs(summary: string) {

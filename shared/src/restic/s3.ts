@@ -1,13 +1,15 @@
 /** Accesses single objects in an S3 backup target, for which restic has no commands. */
+
 import { hash } from 'node:crypto'
 import { request as httpRequest, type IncomingMessage } from 'node:http'
 import { request as httpsRequest } from 'node:https'
 import { buffer } from 'node:stream/consumers'
 import { getCACertificates } from 'node:tls'
-import { parseXml, XmlElement } from '@rgrove/parse-xml'
+import { parseXml, type XmlElement } from '@rgrove/parse-xml'
 import { AwsV4Signer } from 'aws4fetch'
 import { KeelsonError } from '../errors/index.ts'
 import type { BackupTargetAccess } from '../node-items/index.ts'
+import { findAll } from '../xml/index.ts'
 import { BackupError, explainFailure } from './errors.ts'
 
 const TIMEOUT_MS = 60_000
@@ -64,7 +66,7 @@ export async function listObjects(
       throw new BackupError('Other', "the backup target's URL is not an S3 endpoint")
     }
 
-    for (const entry of [...children(page, 'Contents'), ...children(page, 'CommonPrefixes')]) {
+    for (const entry of [...findAll(page, 'Contents'), ...findAll(page, 'CommonPrefixes')]) {
       const key = field(entry, 'Key') || field(entry, 'Prefix')
       const name = key.slice(prefix.length).replace(/\/$/, '')
       if (name !== '') sizes.set(name, Number(field(entry, 'Size')))
@@ -184,11 +186,6 @@ function parseBody(body: Buffer): XmlElement | undefined {
   }
 }
 
-function children(parent: XmlElement | undefined, name: string): XmlElement[] {
-  const elements = parent?.children.filter((child) => child instanceof XmlElement) ?? []
-  return elements.filter((child) => child.name === name)
-}
-
 function field(parent: XmlElement | undefined, name: string): string {
-  return children(parent, name)[0]?.text ?? ''
+  return findAll(parent, name)[0]?.text ?? ''
 }

@@ -3,7 +3,7 @@
  * missing is never recreated, because it would look like a pool whose volumes are all gone.
  */
 import { mkdir, readFile, unlink } from 'node:fs/promises'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { KeelsonError } from '@keelson/shared/errors'
 import { syncDirectory, writeFileDurably } from '@keelson/shared/exec'
 import { vanishedPoolError } from './checks.ts'
@@ -53,14 +53,8 @@ export async function writePoolRecord(
   pool: PoolConfig,
   phase: PoolRecord['phase'],
 ): Promise<void> {
-  await wrapSystemErrors(`create ${stateDirectory}`, () =>
-    mkdir(stateDirectory, { recursive: true, mode: 0o700 }),
-  )
-
   const record: PoolRecord = { version: VERSION, path: pool.path, phase }
-  await wrapSystemErrors(`record pool ${pool.name}`, () =>
-    writeFileDurably(recordPath(stateDirectory, pool), `${JSON.stringify(record)}\n`),
-  )
+  await writeJsonFile(recordPath(stateDirectory, pool), record)
 }
 
 /** Deletes a pool's record, if there is one. */
@@ -88,4 +82,12 @@ export async function readJsonFile<T extends object>(path: string): Promise<T | 
 
   // Valid JSON that is not an object is damage too, and has no `cause`.
   throw new KeelsonError('DATA_LOSS', `${path} is damaged`, { cause })
+}
+
+/** Writes a file durably, and creates its directory if that is missing. */
+export function writeJsonFile(path: string, value: object): Promise<void> {
+  return wrapSystemErrors(`write ${path}`, async () => {
+    await mkdir(dirname(path), { recursive: true, mode: 0o700 })
+    await writeFileDurably(path, `${JSON.stringify(value)}\n`)
+  })
 }

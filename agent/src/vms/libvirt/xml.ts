@@ -1,8 +1,10 @@
 /** Parses libvirt's XML documents, finds elements in them, and escapes text for them. */
-import { KeelsonError } from '@keelson/shared/errors'
-import { parseXml, XmlElement } from '@rgrove/parse-xml'
 
-export type { XmlElement }
+import { KeelsonError } from '@keelson/shared/errors'
+import { findAll } from '@keelson/shared/xml'
+import { parseXml, type XmlElement } from '@rgrove/parse-xml'
+
+export { findAll, type XmlElement }
 
 /** The root element. Throws INTERNAL for malformed XML, so it is not mistaken for an empty VM. */
 export function parseRoot(xml: string): XmlElement {
@@ -11,18 +13,6 @@ export function parseRoot(xml: string): XmlElement {
   } catch (cause) {
     throw new KeelsonError('INTERNAL', 'libvirt returned malformed XML', { cause })
   }
-}
-
-/** The elements at a path of child names, such as "devices/disk". */
-export function findAll(parent: XmlElement, path: string): readonly XmlElement[] {
-  let found = [parent]
-  for (const name of path.split('/')) {
-    found = found
-      .flatMap(({ children }) => children)
-      .filter((child): child is XmlElement => child instanceof XmlElement && child.name === name)
-  }
-
-  return found
 }
 
 /** An attribute of the first element at a path; empty if either is missing. */

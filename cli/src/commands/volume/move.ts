@@ -1,6 +1,6 @@
 /** `keelson volume replica migrate`: move a replica and its snapshots to another node. */
+
 import { MoveReplicaResponse, VolumeServiceService } from '@keelson/shared/api'
-import { requireResponseField, rowView } from '../../resource/index.ts'
 import {
   argument,
   defineVerb,
@@ -10,9 +10,7 @@ import {
   toggle,
   waitFlags,
 } from '../../verb/index.ts'
-import { waitForOperation } from '../operation/index.ts'
-import { volumeKind } from './kind.ts'
-import { placementView } from './placement.ts'
+import { printOutcome } from './replica/outcome.ts'
 
 /** `volume replica migrate`. */
 export const move = defineVerb({
@@ -48,20 +46,6 @@ export const move = defineVerb({
       requireDetached: flags.wait,
     })
 
-    const json = MoveReplicaResponse.toJSON(response)
-    if (flags.dryRun) {
-      return session.print(
-        placementView(`volume/${name}`, { json, report: response.placementReport }),
-      )
-    }
-
-    if (!flags.wait) return session.print(rowView(volumeKind, response.volume, json))
-
-    await waitForOperation(session, response.operation)
-
-    const after = await client.call(VolumeServiceService.getVolume, { name })
-    const volume = requireResponseField(after.volume, `volume "${name}"`)
-    const moved = MoveReplicaResponse.toJSON({ ...response, volume })
-    await session.print(rowView(volumeKind, volume, moved))
+    await printOutcome(session, { ...flags, name }, response, MoveReplicaResponse.toJSON)
   },
 })

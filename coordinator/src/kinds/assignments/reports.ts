@@ -38,9 +38,7 @@ function confirmsRemoval({ status }: ObservedItem, assignment: Assignment): bool
   if (!assignment.isLeaving) return false
   if (assignment.kind !== 'machine') return true
 
-  // A simulated node repeats no ID.
-  const { removalId } = decodeItem('machine', 'status', status)
-  return removalId === undefined || removalId === (assignment.removalId ?? 0)
+  return (decodeItem('machine', 'status', status).removalId ?? 0) === (assignment.removalId ?? 0)
 }
 
 function recordReport(

@@ -1,9 +1,11 @@
 /** The registry of running coordinators: each keeps a record in etcd that expires when it stops. */
+
 import { KVService, LeaseService } from '@keelson/shared/etcd-api'
 import type { CoordinatorMember } from '@keelson/shared/model'
 import { type Clock, sleep } from '@keelson/shared/runtime'
 import type { EtcdClient } from './client.ts'
-import { prefixRangeEnd, putStep, rangeRequest } from './transactions.ts'
+import { listJson } from './registry.ts'
+import { putStep } from './transactions.ts'
 
 const INTERVAL_MS = 3_000
 const LEASE_SECONDS = 10n
@@ -39,9 +41,6 @@ export async function registerCoordinator(
 }
 
 /** All coordinators that are there, by address. */
-export async function listCoordinators(client: EtcdClient): Promise<readonly CoordinatorMember[]> {
-  const prefix = prefixOf(client)
-  const range = rangeRequest(prefix, { rangeEnd: prefixRangeEnd(prefix) })
-  const { kvs } = await client.call(KVService.range, range)
-  return kvs.map(({ value }) => JSON.parse(value.toString('utf8')) as CoordinatorMember)
+export function listCoordinators(client: EtcdClient): Promise<readonly CoordinatorMember[]> {
+  return listJson(client, prefixOf(client))
 }

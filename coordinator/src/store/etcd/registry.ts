@@ -11,16 +11,15 @@ import { prefixRangeEnd, putStep, rangeRequest } from './transactions.ts'
 const prefixOf = ({ prefix }: EtcdClient): string => `${prefix}/registry/`
 
 /** All registered coordinators, sorted by address. */
-export async function listRegistered(
-  client: EtcdClient,
-): Promise<readonly RegisteredCoordinator[]> {
-  const prefix = prefixOf(client)
-  const { kvs } = await client.call(
-    KVService.range,
-    rangeRequest(prefix, { rangeEnd: prefixRangeEnd(prefix) }),
-  )
+export function listRegistered(client: EtcdClient): Promise<readonly RegisteredCoordinator[]> {
+  return listJson(client, prefixOf(client))
+}
 
-  return kvs.map(({ value }) => JSON.parse(value.toString('utf8')) as RegisteredCoordinator)
+/** The JSON values of all keys with a prefix, sorted by key. */
+export async function listJson<T>(client: EtcdClient, prefix: string): Promise<readonly T[]> {
+  const range = rangeRequest(prefix, { rangeEnd: prefixRangeEnd(prefix) })
+  const { kvs } = await client.call(KVService.range, range)
+  return kvs.map(({ value }) => JSON.parse(value.toString('utf8')) as T)
 }
 
 /** Writes the coordinator's record unless it is up to date, and returns the whole list. */

@@ -2,13 +2,11 @@
  * Persists an encrypted pool's member disks and encryption state on the node. This record decides
  * which disks may be formatted.
  */
-import { mkdir, rm } from 'node:fs/promises'
+import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { writeFileDurably } from '@keelson/shared/exec'
 import type { PoolConfig } from '../driver.ts'
 import type { DriverContext } from '../driver-base.ts'
-import { wrapSystemErrors } from '../errno.ts'
-import { readJsonFile } from '../pool-record.ts'
+import { readJsonFile, writeJsonFile } from '../pool-record.ts'
 import { readHeader, readToken } from './cryptsetup.ts'
 
 /** An encrypted disk. */
@@ -60,10 +58,7 @@ export async function saveRecord(
   pool: PoolConfig,
   record: LuksRecord,
 ): Promise<LuksRecord> {
-  await wrapSystemErrors(`record the encryption of pool ${pool.name}`, async () => {
-    await mkdir(context.stateDirectory, { recursive: true, mode: 0o700 })
-    await writeFileDurably(recordPath(context, pool), `${JSON.stringify(record)}\n`)
-  })
+  await writeJsonFile(recordPath(context, pool), record)
   context.step('encryption recorded')
   return record
 }

@@ -3,12 +3,11 @@
  * writes partitions before labels, so after a crash in between only this record shows that the
  * partitions are unused.
  */
-import { mkdir, readFile, unlink } from 'node:fs/promises'
+import { readFile, unlink } from 'node:fs/promises'
 import { join } from 'node:path'
-import { writeFileDurably } from '@keelson/shared/exec'
 import type { PoolConfig } from '../driver.ts'
-import { ifExists, wrapSystemErrors } from '../errno.ts'
-import { readJsonFile } from '../pool-record.ts'
+import { ifExists } from '../errno.ts'
+import { readJsonFile, writeJsonFile } from '../pool-record.ts'
 import type { ZfsContext } from './context.ts'
 
 /** This node's record of a zpool. */
@@ -36,7 +35,7 @@ export async function recordZpool(
   pool: PoolConfig,
   guid: string,
 ): Promise<void> {
-  await writeRecord(context, pool, { guid })
+  await writeJsonFile(recordPath(context, pool), { guid })
 }
 
 /**
@@ -49,7 +48,8 @@ export async function recordDisks(
   disks: readonly string[],
   guid?: string,
 ): Promise<void> {
-  await writeRecord(context, pool, { disks, boot: await readBootId(), ...(guid && { guid }) })
+  const record = { disks, boot: await readBootId(), ...(guid && { guid }) }
+  await writeJsonFile(recordPath(context, pool), record)
 }
 
 /**
@@ -66,17 +66,6 @@ export async function unfinishedDisks(
 
 export async function deleteZpoolRecord(context: ZfsContext, pool: PoolConfig): Promise<void> {
   await ifExists(unlink(recordPath(context, pool)))
-}
-
-async function writeRecord(
-  context: ZfsContext,
-  pool: PoolConfig,
-  record: ZpoolRecord,
-): Promise<void> {
-  await wrapSystemErrors(`record the zpool of pool ${pool.name}`, async () => {
-    await mkdir(context.stateDirectory, { recursive: true, mode: 0o700 })
-    await writeFileDurably(recordPath(context, pool), `${JSON.stringify(record)}\n`)
-  })
 }
 
 function recordPath(context: ZfsContext, pool: PoolConfig): string {

@@ -1,10 +1,8 @@
 /** `keelson volume replica add`: add a replica to a volume and synchronize it online. */
+
 import { AddReplicaResponse, VolumeServiceService } from '@keelson/shared/api'
-import { requireResponseField, rowView } from '../../../resource/index.ts'
 import { argument, defineVerb, mutationFlags, text, waitFlags } from '../../../verb/index.ts'
-import { waitForOperation } from '../../operation/index.ts'
-import { volumeKind } from '../kind.ts'
-import { placementView } from '../placement.ts'
+import { printOutcome } from './outcome.ts'
 
 /** `volume replica add`. */
 export const add = defineVerb({
@@ -33,20 +31,6 @@ export const add = defineVerb({
       dryRun: flags.dryRun,
     })
 
-    const json = AddReplicaResponse.toJSON(response)
-    if (flags.dryRun) {
-      return session.print(
-        placementView(`volume/${name}`, { json, report: response.placementReport }),
-      )
-    }
-
-    if (!flags.wait) return session.print(rowView(volumeKind, response.volume, json))
-
-    await waitForOperation(session, response.operation)
-
-    const after = await client.call(VolumeServiceService.getVolume, { name })
-    const volume = requireResponseField(after.volume, `volume "${name}"`)
-    const added = AddReplicaResponse.toJSON({ ...response, volume })
-    await session.print(rowView(volumeKind, volume, added))
+    await printOutcome(session, { ...flags, name }, response, AddReplicaResponse.toJSON)
   },
 })

@@ -1,6 +1,7 @@
 /** Lists the elements of a libvirt domain that an import does not keep, including unknown ones. */
+import { findAll } from '@keelson/shared/xml'
 import type { XmlElement } from '@rgrove/parse-xml'
-import { has, select, textAt } from './libvirt-xml.ts'
+import { has, textAt } from './libvirt-xml.ts'
 
 /** Children that are imported or reported elsewhere, or that every Keelson VM has anyway. */
 const HANDLED = {
@@ -31,10 +32,10 @@ const MEANINGS: ReadonlyMap<string, string> = new Map([
 export function libvirtOmissions(domain: XmlElement): string[] {
   const lines = unhandled(domain, 'domain')
   for (const name of ['os', 'features', 'devices'] as const) {
-    lines.push(...select(domain, name).flatMap((parent) => unhandled(parent, name)))
+    lines.push(...findAll(domain, name).flatMap((parent) => unhandled(parent, name)))
   }
 
-  for (const disk of select(domain, 'devices/disk')) {
+  for (const disk of findAll(domain, 'devices/disk')) {
     const own = unhandled(disk, 'disk')
     const logical = textAt(disk, 'blockio@logical_block_size') ?? '512'
     if ((textAt(disk, 'blockio@physical_block_size') ?? logical) !== logical) {
@@ -47,14 +48,14 @@ export function libvirtOmissions(domain: XmlElement): string[] {
     lines.push(...own.map((line) => `${textAt(disk, 'target@dev')}: ${line}`))
   }
 
-  for (const [index, nic] of select(domain, 'devices/interface').entries()) {
+  for (const [index, nic] of findAll(domain, 'devices/interface').entries()) {
     const own = unhandled(nic, 'interface')
     if (textAt(nic, 'vlan@trunk') === 'yes') own.push('the VLAN trunk')
 
     lines.push(...own.map((line) => `net${index}: ${line}`))
   }
 
-  lines.push(...select(domain, 'devices/*').flatMap((device) => changeOf(device) ?? []))
+  lines.push(...findAll(domain, 'devices/*').flatMap((device) => changeOf(device) ?? []))
   if (textAt(domain, 'os/boot@dev') === 'network') lines.push('<boot>: network boot')
 
   const isBallooned = textAt(domain, 'currentMemory') !== textAt(domain, 'memory')
@@ -67,7 +68,7 @@ export function libvirtOmissions(domain: XmlElement): string[] {
 
 function unhandled(parent: XmlElement, kind: keyof typeof HANDLED): string[] {
   const handled = HANDLED[kind].split(/\s+/)
-  return select(parent, '*')
+  return findAll(parent, '*')
     .filter(({ name }) => !handled.includes(name))
     .map(({ name }) => (MEANINGS.has(name) ? `<${name}>: ${MEANINGS.get(name)}` : `<${name}>`))
 }

@@ -1,7 +1,8 @@
 /** Reads a VM's hardware from `virsh dumpxml`, in which libvirt has filled in its defaults. */
+import { findAll } from '@keelson/shared/xml'
 import { parseXml, type XmlElement } from '@rgrove/parse-xml'
 import { libvirtOmissions } from './libvirt-omissions.ts'
-import { has, select, textAt } from './libvirt-xml.ts'
+import { has, textAt } from './libvirt-xml.ts'
 import type {
   FirmwareKind,
   ImageRef,
@@ -22,7 +23,7 @@ export function readLibvirtVm(xml: string): Omit<SourceVm, 'startsAtBoot'> {
   const uuid = textAt(domain, 'uuid') ?? ''
   const arch = textAt(domain, 'os/type@arch') ?? 'x86_64'
   const firmware = firmwareOf(domain)
-  const drives = select(domain, 'devices/disk').filter(
+  const drives = findAll(domain, 'devices/disk').filter(
     (disk) => has(disk, 'source') && disk.attributes.device !== 'floppy',
   )
 
@@ -42,7 +43,7 @@ export function readLibvirtVm(xml: string): Omit<SourceVm, 'startsAtBoot'> {
     disks: drives
       .map((disk) => readDisk(domain, disk, bootOrderOf(domain, disk, drives)))
       .filter(({ image, isCd, problem }) => !isCd || image.name !== '' || problem),
-    interfaces: select(domain, 'devices/interface').map(readInterface),
+    interfaces: findAll(domain, 'devices/interface').map(readInterface),
     otherBootDevices: otherBootDevices(domain),
     bootRisks: bootRisks(domain),
     omissions: libvirtOmissions(domain),
@@ -61,7 +62,7 @@ function firmwareOf(domain: XmlElement): FirmwareKind {
 
   const hasKeys =
     /\.(ms|secboot)\./.test(textAt(domain, 'os/nvram@template') ?? '') ||
-    select(domain, 'os/firmware/feature').some(
+    findAll(domain, 'os/firmware/feature').some(
       ({ attributes }) => attributes.name === 'enrolled-keys' && attributes.enabled === 'yes',
     )
 
@@ -79,7 +80,7 @@ function variablesOf(domain: XmlElement): ImageRef {
 }
 
 function tpmStateOf(domain: XmlElement, uuid: string): ImageRef | undefined {
-  const [backend] = select(domain, 'devices/tpm/backend')
+  const [backend] = findAll(domain, 'devices/tpm/backend')
   if (backend?.attributes.type !== 'emulator' || backend.attributes.version === '1.2') {
     return undefined
   }
@@ -99,7 +100,7 @@ function isCd({ attributes }: XmlElement): boolean {
 
 /** `<os><boot dev="hd"/>` means the first disk of that type. */
 function bootOrderOf(domain: XmlElement, disk: XmlElement, drives: readonly XmlElement[]): number {
-  const types = select(domain, 'os/boot').map(({ attributes }) => attributes.dev)
+  const types = findAll(domain, 'os/boot').map(({ attributes }) => attributes.dev)
   const position = types.indexOf(isCd(disk) ? 'cdrom' : 'hd')
   if (position >= 0 && drives.find((one) => isCd(one) === isCd(disk)) === disk) return position
   return Number(textAt(disk, 'boot@order') ?? Number.POSITIVE_INFINITY)
@@ -111,11 +112,11 @@ function otherBootDevices(domain: XmlElement): OtherBootDevice[] {
   }
 
   const network = { description: 'the network', isNetwork: true }
-  const byType = select(domain, 'os/boot').flatMap(({ attributes }, bootOrder) =>
+  const byType = findAll(domain, 'os/boot').flatMap(({ attributes }, bootOrder) =>
     attributes.dev === 'network' ? { ...network, bootOrder } : [],
   )
 
-  const byDevice = select(domain, 'devices/*')
+  const byDevice = findAll(domain, 'devices/*')
     .filter((device) => device.name !== 'disk' && has(device, 'boot'))
     .map((device) => {
       const bootOrder = Number(textAt(device, 'boot@order'))
@@ -127,7 +128,7 @@ function otherBootDevices(domain: XmlElement): OtherBootDevice[] {
 }
 
 function bootRisks(domain: XmlElement): string[] {
-  const risks = select(domain, 'devices/disk')
+  const risks = findAll(domain, 'devices/disk')
     .filter(({ attributes }) => attributes.device === 'lun')
     .map((disk) => `${textAt(disk, 'target@dev')}: the LUN is assumed to have 512-byte sectors`)
 
@@ -142,7 +143,7 @@ function emulatedControllerOf(domain: XmlElement, disk: XmlElement): string | un
   if (textAt(disk, 'target@bus') !== 'scsi') return undefined
 
   const wanted = textAt(disk, 'address@controller') ?? '0'
-  const controller = select(domain, 'devices/controller').find(
+  const controller = findAll(domain, 'devices/controller').find(
     ({ attributes: { index = '0', type } }) => type === 'scsi' && index === wanted,
   )
 
@@ -170,7 +171,7 @@ function readDisk(domain: XmlElement, disk: XmlElement, bootOrder: number): Sour
 }
 
 function backingFilesOf(layer: XmlElement): string[] {
-  const [backing] = select(layer, 'backingStore')
+  const [backing] = findAll(layer, 'backingStore')
   const path = backing && pathAt(backing, 'source')
   return path ? [path, ...backingFilesOf(backing)] : []
 }
