@@ -14,6 +14,7 @@ import {
   expectRepaired,
   kernelOf,
   soleCopiesOf,
+  untilWritten,
 } from './steps.ts'
 
 const NODES = ['n1', 'n2', 'n3']
@@ -120,10 +121,11 @@ describe('a change of replicas', () => {
       // The coordinator's last word from n2 is that it resyncs.
       reconnect()
       await until(() => reported()?.replication?.disk === 'Inconsistent')
-      faults.cutControlOneWay('n2', 'mute')
       await run('UpdateResync', { volume: 'v', paused: false, priority: undefined })
-      await until(() => kernelOf(scenario, 'n2')?.disk === 'UpToDate', 10)
+      await until(() => kernelOf(scenario, 'n2')?.peers[0]?.replication === 'SyncTarget', 1)
       faults.cutControl('n2')
+      await until(() => kernelOf(scenario, 'n2')?.disk === 'UpToDate', 10)
+      expect(reported()?.replication?.disk).toBe('Inconsistent')
 
       const { meta } = state().runningOperation('ReplicaAdd', 'volume/v')!
       await run('CancelOperation', { name: meta.name })
@@ -348,3 +350,31 @@ it('lets no stale replica take over with the help of a resyncing one', () =>
     await expectNoWrites(scenario, 2 * OFFLINE_MS)
     await expectRepaired(scenario)
   }))
+
+describe('a writer that boots without its peers', () => {
+  it('starts its VM in place, if the only peer is online but cut off', () =>
+    runScenario({}, async (scenario) => {
+      const { createVm, faults, guestsOf, isWriting, until } = scenario
+      const writer = await createVm('web', 2, ['n1', 'n2'])
+      const boot = faults.powerOff(writer)
+      faults.cutLink('n1', 'n2')
+      await scenario.wait(1_000)
+      boot()
+
+      expect(await until(() => isWriting('web'))).toBeLessThan(30_000)
+      expect(guestsOf('web')).toEqual([writer])
+    }))
+
+  it('waits for one of two peers, which may have written without its disk', () =>
+    withWriter({ replicas: 3 }, async (scenario) => {
+      const { faults, wait } = scenario
+      const [bootWriter, bootPeer] = NODES.map((node) => faults.powerOff(node))
+      await wait(OFFLINE_MS)
+      bootWriter!()
+      await expectNoWrites(scenario, 90_000)
+      expect(JSON.stringify(volumeOf(scenario).status.conditions)).toContain('bring n2 back')
+
+      bootPeer!()
+      await untilWritten(scenario)
+    }))
+})

@@ -34,7 +34,10 @@ import { isNodeLost } from './unreachable-node.ts'
 import { activeWriters } from './writers.ts'
 
 /** How long a writer waits for peers that are online. A VM restarts beside them sooner. */
-export const PEER_PATIENCE_MS = 60_000
+const PEER_PATIENCE_MS = 60_000
+
+/** How long a node that is not primary yet gives its connections to come up. */
+const CONNECT_PATIENCE_MS = 10_000
 
 /** Adds or updates the sole copy of each writer. */
 export function updateGrants(state: StateView, original: Volume, now: number): Volume {
@@ -155,11 +158,12 @@ function shouldAwaitPeers(state: StateView, volume: Volume, writer: Replica, now
   if (missing.every(({ node, phase }) => !isOnline(state, node) || phase === 'Failed')) return false
 
   // A running writer stalls, so it waits only if the others have enough disks among themselves.
-  const isPrimary = writer.replication?.role === 'Primary'
-  if (isPrimary && missing.length < wantedCopies(state, volume)) return false
+  const hasAlternative = missing.length >= wantedCopies(state, volume)
+  if (writer.replication?.role === 'Primary' && !hasAlternative) return false
 
   const attachment = volume.status.attachments?.find(({ node }) => node === writer.node)
-  return now - Math.max(writer.reportedAt ?? 0, attachment?.attachedAt ?? 0) < PEER_PATIENCE_MS
+  const waitedMs = now - Math.max(writer.reportedAt ?? 0, attachment?.attachedAt ?? 0)
+  return waitedMs < (hasAlternative ? PEER_PATIENCE_MS : CONNECT_PATIENCE_MS)
 }
 
 /** Whether a writer lacks quorum and has no grant, which time alone may change. */

@@ -35,11 +35,12 @@ const VOLUMES_PER_COMMAND = 12
 
 /**
  * All running, waiting and paused resyncs, in queue order. A resync may proceed (`hasTurn`) if it
- * is not paused, and the resyncs ahead of it leave a free slot on both of its nodes.
+ * is not paused, and the resyncs ahead of it leave its volume and a slot on both nodes free.
  */
 export function resyncQueue(state: StateView): readonly QueuedResync[] {
   const { resyncPaused, resyncsPerNode } = replicationSettings(state)
   const usedSlotsByNode = new Map<string, number>()
+  const resyncingVolumes = new Set<Volume>()
   const resyncs = volumesWithUnreadyReplica(state.volumes).flatMap((volume) =>
     reportedResyncs(state, volume),
   )
@@ -48,9 +49,12 @@ export function resyncQueue(state: StateView): readonly QueuedResync[] {
     const { isRunning, isWaiting, volume, readyReplicas: _, ...details } = resync
     const nodes = [resync.fromNode, resync.toNode]
     const isPaused = resyncPaused || volume.status.resyncPaused === true
-    const hasTurn =
-      !isPaused && nodes.every((node) => (usedSlotsByNode.get(node) ?? 0) < resyncsPerNode)
+    const hasSlots = nodes.every((node) => (usedSlotsByNode.get(node) ?? 0) < resyncsPerNode)
+
+    // A source that serves two targets can overwrite a new write on one of them with old data.
+    const hasTurn = !isPaused && hasSlots && !resyncingVolumes.has(volume)
     if (hasTurn) {
+      resyncingVolumes.add(volume)
       for (const node of nodes) usedSlotsByNode.set(node, (usedSlotsByNode.get(node) ?? 0) + 1)
     }
 

@@ -11,6 +11,7 @@ import type { StateView } from '../../../state/index.ts'
 import {
   dualPrimaryCopies,
   isLimitedToTwoNodes,
+  stayingReplicas,
   writesAloneByDesign,
 } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
@@ -210,11 +211,14 @@ function readsCurrentData(state: StateView, volume: Volume, replica: Replica): b
   return (own ? [own] : sources).some((source) => isCurrent(state, judged, source))
 }
 
-/** After its reboot, a writer without its own data would accept a stale peer's. */
+/** After its reboot, a writer that may have written only to its peers would accept stale data. */
 export function afterReboot(state: StateView, volume: Volume, node: string): Volume {
   const writer = findWriter(volume, node)
-  const isRemote = volume.status.soleCopies?.some((copy) => copy.node === node && copy.remote)
-  if (!writer || !isRemote || !activeWriters(volume).includes(writer)) return volume
+  if (!writer || !activeWriters(volume).includes(writer)) return volume
+
+  // With two peers, it goes on when its disk fails. That disk can work again after the boot.
+  const mayHaveLostDisk = writer.stage === 'Attached' && stayingReplicas(state, volume).length > 2
+  if (!mayHaveLostDisk && !findSoleCopy(volume, node)?.remote) return volume
 
   // Its last writes may be newer than every report.
   return withNewEpoch(state, withWriter(volume, node, { ...writer, isUnconfirmed: true }))

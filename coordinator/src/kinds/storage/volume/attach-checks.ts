@@ -27,6 +27,7 @@ import { inSyncWith, replicasWithAllWrites, showsAllWrites } from '../replica/cu
 import { dataReplicas } from '../replica/preconditions.ts'
 import { whyNoneCurrent, whyNotCurrent } from '../replica/proof.ts'
 import { findReplica, withStatus } from '../replica/status.ts'
+import { whyNotWritable } from '../replica/write-waits.ts'
 import { findWriter, isReplaced } from '../replica/writers.ts'
 
 /** Maximum nodes per volume, including those that have not released it yet. */
@@ -52,7 +53,12 @@ export function withUsableReplica(
   const isLeaving = localReplica
     ? localReplica.phase === 'Deleting'
     : move?.fromNode === node && move.toNode !== ''
-  if (isLeaving) refuseVolume(volume, `is still being removed from ${node}`)
+  if (isLeaving) {
+    // A retired replica stays until another is proven current.
+    const obstacle = whyNoneCurrent(state, volume) ?? whyNotWritable(state, volume)
+    const cause = obstacle ? `, and ${obstacle.problem}; ${obstacle.remedy}` : ''
+    refuseVolume(volume, `is still being removed from ${node}${cause}`)
+  }
 
   // Its peers refuse it until it has stepped down.
   if (isReplaced(volume, node)) refuseVolumeInUse(volume, `is still being detached from ${node}`)

@@ -9,6 +9,7 @@ import { findConflict } from '../../../operations/index.ts'
 import { sharesVolume } from '../../../placement/index.ts'
 import type { StateView } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
+import { isQuorate } from '../../storage/replica/connections.ts'
 import { replicasWithAllWrites } from '../../storage/replica/current-replicas.ts'
 import { whyNoneCurrent } from '../../storage/replica/proof.ts'
 import { findSoleCopy } from '../../storage/replica/sole-copies.ts'
@@ -58,9 +59,8 @@ export function whyWaitsForQuorum(state: StateView, vm: VirtualMachine): string 
   for (const volume of volumesWithoutQuorum(state, vm)) {
     const { meta, status } = volume
 
-    // Without another current replica, a restart gains nothing. The guest continues once quorum
-    // returns, or its node is granted the sole copy.
-    if (replicasWithAllWrites(state, volume).every(({ node }) => node === vm.status.node)) {
+    // The guest continues here once quorum returns, or its node is granted the sole copy.
+    if (!hasBetterReplica(state, volume, vm.status.node)) {
       const obstacle = whyNotWritable(state, volume) ?? whyNoneCurrent(state, volume)
       return obstacle
         ? `${obstacle.problem}; ${obstacle.remedy}`
@@ -73,6 +73,17 @@ export function whyWaitsForQuorum(state: StateView, vm: VirtualMachine): string 
   }
 
   return undefined
+}
+
+/**
+ * Whether another node could write sooner. Between two current replicas without quorum, a VM would
+ * move back and forth, and each move would restart the wait for a grant.
+ */
+function hasBetterReplica(state: StateView, volume: Volume, node: string): boolean {
+  const current = replicasWithAllWrites(state, volume)
+  const isOwnCurrent = current.some((replica) => replica.node === node)
+
+  return current.some((other) => other.node !== node && (!isOwnCurrent || isQuorate(state, other)))
 }
 
 /** The nodes on which the VM could not write either. */
