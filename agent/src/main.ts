@@ -25,12 +25,11 @@ async function main(invocation: Invocation): Promise<number> {
       print(`${(await import('./agent/index.ts')).AGENT_VERSION}\n`)
       return 0
     case 'inventory':
-      return (await import('./commands/inventory.ts')).runInventoryCommand(
-        [...invocation.args],
-        print,
-      )
+      await (await import('./commands/inventory.ts')).runInventoryCommand(invocation.args, print)
+      return 0
     case 'record-fixture':
-      return (await import('./commands/record.ts')).runRecordCommand([...invocation.args], print)
+      await (await import('./commands/record.ts')).runRecordCommand(invocation.args, print)
+      return 0
     // Which the agent starts itself, in other network namespaces.
     case 'hand-over': {
       const [address = '', port] = invocation.args

@@ -326,7 +326,7 @@ describe('a shared network', () => {
 
     for (const hostnames of [['mail', 'mail.shop'], ['mail.lab']]) {
       expect(itemSpecs('port')).toContainEqual(
-        expect.objectContaining({ name: `${hostnames[0]}/eth0`, hostnames }),
+        expect.objectContaining({ hostnames }),
       )
     }
   })

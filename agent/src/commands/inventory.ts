@@ -1,7 +1,7 @@
 /** `keelson-agent inventory`: prints the hardware report of this node or of a recording. */
 import { hostname } from 'node:os'
 import { hardwareInventoryToJson } from '@keelson/shared/codec'
-import { errorChain, isCode, KeelsonError } from '@keelson/shared/errors'
+import { KeelsonError } from '@keelson/shared/errors'
 import { createLocalRunner } from '@keelson/shared/exec'
 import { defineProgram, helpOf, parseFlags, repeated } from '@keelson/shared/flags'
 import { SECTION_NAMES, type SectionName } from '@keelson/shared/model'
@@ -38,43 +38,32 @@ interface Arguments {
   readonly help: boolean
 }
 
-/** Runs the command; returns its exit code: 0, 1 for a failure, 2 for wrong usage. */
+/** Runs the command. Raises INVALID_ARGUMENT for wrong usage. */
 export async function runInventoryCommand(
-  args: string[],
+  args: readonly string[],
   stdout: (text: string) => void,
-  stderr: (text: string) => void = (text) => process.stderr.write(text),
-): Promise<number> {
-  try {
-    const { output, sysroot, sections, help } = parseArguments(args)
-    if (help) {
-      stdout(helpOf(program()))
-      return 0
-    }
+): Promise<void> {
+  const { output, sysroot, sections, help } = parseArguments(args)
+  if (help) return stdout(helpOf(program()))
 
-    const live = sysroot === '/'
-    const inventory = await collectInventory({
-      sysroot,
-      sections,
-      clock: systemClock,
-      node: live ? hostname() : 'recorded',
-      ...(live && { runner: createLocalRunner() }),
-    })
-    if (output === 'table') {
-      stdout(formatInventory(inventory))
-    } else if (output === 'json') {
-      stdout(`${JSON.stringify(hardwareInventoryToJson(inventory), null, 2)}\n`)
-    } else {
-      stdout(stringify(hardwareInventoryToJson(inventory)))
-    }
-
-    return 0
-  } catch (error) {
-    stderr(`error: ${errorChain(error)}\n`)
-    return isCode(error, 'INVALID_ARGUMENT') ? 2 : 1
+  const live = sysroot === '/'
+  const inventory = await collectInventory({
+    sysroot,
+    sections,
+    clock: systemClock,
+    node: live ? hostname() : 'recorded',
+    ...(live && { runner: createLocalRunner() }),
+  })
+  if (output === 'table') {
+    stdout(formatInventory(inventory))
+  } else if (output === 'json') {
+    stdout(`${JSON.stringify(hardwareInventoryToJson(inventory), null, 2)}\n`)
+  } else {
+    stdout(stringify(hardwareInventoryToJson(inventory)))
   }
 }
 
-function parseArguments(args: string[]): Arguments {
+function parseArguments(args: readonly string[]): Arguments {
   const { positionals, values } = parseFlags(program(), args)
   if (positionals.length > 0) throw usage(`unexpected "${positionals[0]}"`)
 

@@ -4,38 +4,32 @@ import { fixture, tempTree } from '../hardware/test-trees.ts'
 import { runRecordCommand } from './record.ts'
 
 async function run(...args: string[]) {
-  const said = { stdout: '', stderr: '' }
-  const code = await runRecordCommand(
-    args,
-    (text) => {
-      said.stdout += text
-    },
-    (text) => {
-      said.stderr += text
-    },
-  )
+  let stdout = ''
+  await runRecordCommand(args, (text) => {
+    stdout += text
+  })
 
-  return { code, ...said }
+  return { stdout }
 }
 
 describe('keelson-agent record-fixture', () => {
   it('records a fixture, and prints how to view it', async () => {
     using tree = tempTree()
     const directory = join(tree.root, 'host')
-    const { code, stdout } = await run(directory, '--redact', '--sysroot', fixture('no-dmi-vm'))
-    expect(code).toBe(0)
+    const { stdout } = await run(directory, '--redact', '--sysroot', fixture('no-dmi-vm'))
     expect(stdout).toMatch(
       /^\d+ files; look at them with: keelson-agent inventory --sysroot .*\/host$/m,
     )
   })
   it.each([
-    [[], 2, 'name the directory'],
-    [['a', 'b'], 2, 'unexpected "b"'],
-    [['--bogus'], 2, '--bogus'],
-    [[fixture('no-dmi-vm')], 1, 'is not empty'],
+    [[], 'INVALID_ARGUMENT', 'name the directory'],
+    [['a', 'b'], 'INVALID_ARGUMENT', 'unexpected "b"'],
+    [['--bogus'], 'INVALID_ARGUMENT', '--bogus'],
+    [[fixture('no-dmi-vm')], 'FAILED_PRECONDITION', 'is not empty'],
   ])('refuses the arguments %j', async (args, code, message) => {
-    const result = await run(...args)
-    expect(result).toMatchObject({ code, stdout: '' })
-    expect(result.stderr).toContain(message)
+    await expect(run(...args)).rejects.toMatchObject({
+      code,
+      message: expect.stringContaining(message),
+    })
   })
 })

@@ -1,7 +1,7 @@
 /**
  * `keelson-agent record-fixture`: records this node's hardware as a directory that can be shared.
  */
-import { errorChain, isCode, KeelsonError } from '@keelson/shared/errors'
+import { KeelsonError } from '@keelson/shared/errors'
 import { createLocalRunner } from '@keelson/shared/exec'
 import { defineProgram, helpOf, parseFlags } from '@keelson/shared/flags'
 import { systemClock } from '@keelson/shared/runtime'
@@ -22,31 +22,21 @@ function program() {
     .option('--sysroot <DIR>', 'read a recorded directory tree instead of this host', '/')
 }
 
-/** Runs the command; returns its exit code: 0, 1 for a failure, 2 for wrong usage. */
+/** Runs the command. Raises INVALID_ARGUMENT for wrong usage. */
 export async function runRecordCommand(
-  args: string[],
+  args: readonly string[],
   stdout: (text: string) => void,
-  stderr: (text: string) => void = (text) => process.stderr.write(text),
-): Promise<number> {
-  try {
-    const { help, directory, isRedacted, sysroot } = parseArguments(args)
-    if (help) {
-      stdout(helpOf(program()))
-      return 0
-    }
+): Promise<void> {
+  const { help, directory, isRedacted, sysroot } = parseArguments(args)
+  if (help) return stdout(helpOf(program()))
 
-    const runner = sysroot === '/' ? createLocalRunner() : undefined
-    const options = { sysroot, runner, clock: systemClock, directory, isRedacted }
-    const count = await recordNode(options)
-    stdout(`${count} files; look at them with: keelson-agent inventory --sysroot ${directory}\n`)
-    return 0
-  } catch (error) {
-    stderr(`error: ${errorChain(error)}\n`)
-    return isCode(error, 'INVALID_ARGUMENT') ? 2 : 1
-  }
+  const runner = sysroot === '/' ? createLocalRunner() : undefined
+  const options = { sysroot, runner, clock: systemClock, directory, isRedacted }
+  const count = await recordNode(options)
+  stdout(`${count} files; look at them with: keelson-agent inventory --sysroot ${directory}\n`)
 }
 
-function parseArguments(args: string[]) {
+function parseArguments(args: readonly string[]) {
   const { positionals, values } = parseFlags(program(), args)
   const [directory = '', unexpected] = positionals
   if (unexpected !== undefined) throw usage(`unexpected "${unexpected}"`)

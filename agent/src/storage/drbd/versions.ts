@@ -115,8 +115,7 @@ export function profileOf(moduleVersion: string, toolsVersion: string): DrbdProf
 /** The features of DRBD 8.4. `limits` are warnings for the administrator about what it lacks. */
 function drbd84Profile(versions: { moduleVersion: string; toolsVersion: string }): DrbdProfile {
   const limits = [
-    `DRBD ${versions.moduleVersion} supports at most 2 replicas, without quorum or ` +
-      'tie-breakers; these need DRBD 9',
+    `DRBD ${versions.moduleVersion} supports at most 2 replicas, and no quorum; these need DRBD 9`,
   ]
 
   return {

@@ -85,19 +85,16 @@ function switchPorts({ bridges, links }: NodeWiring, bridge: string): readonly S
   }
 
   // Unmanaged bridge: group its reported links by port, leaving out its internal interfaces.
-  const linksByPort = new Map<string, string[]>()
-  for (const { kind, name: link, ovs } of links.values()) {
-    const isInternal = kind === 'OVS_INTERNAL' || link === bridge
-    if (ovs?.bridge !== bridge || isInternal) continue
+  const ownLinks = [...links.values()].filter(
+    ({ kind, name, ovs }) => ovs?.bridge === bridge && kind !== 'OVS_INTERNAL' && name !== bridge,
+  )
 
-    const port = ovs.port ?? link
-    linksByPort.set(port, [...(linksByPort.get(port) ?? []), link])
-  }
+  const linksByPort = Map.groupBy(ownLinks, ({ name, ovs }) => ovs?.port ?? name)
 
   // Reports omit the mode of a bonded port; by default, Open vSwitch uses one link at a time.
   return [...linksByPort].map(([port, members]) => ({
     name: port,
-    links: members,
+    links: members.map(({ name }) => name),
     balances: false,
   }))
 }

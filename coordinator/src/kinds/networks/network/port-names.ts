@@ -55,9 +55,8 @@ export function portNamer(
 
     const hostnames = [...(holders.get(local) === machine ? [local] : []), `${local}.${tenant}`]
 
-    // Agents of 0.2.0 take the DNS name from `name`. The metadata service finds the VM's user data
-    // by it, and there it must be unique on the node.
-    return { name: `${network.spec.metadata ? flatName(machine) : hostnames[0]}/${nic}`, hostnames }
+    // The metadata service finds the VM's user data by `name`, so it must be unique on the node.
+    return { name: `${flatName(machine)}/${nic}`, hostnames }
   }
 }
 
