@@ -10,6 +10,7 @@ import { isDiskful, type PossibleWriter, type Replica, type Volume } from '@keel
 import type { StateView } from '../../../state/index.ts'
 import {
   dualPrimaryCopies,
+  hasLocalAccess,
   isLimitedToTwoNodes,
   stayingReplicas,
   writesAloneByDesign,
@@ -207,6 +208,9 @@ function readsCurrentData(state: StateView, volume: Volume, replica: Replica): b
   const judged = isPrimary ? withoutSoleCopy(volume, replica.node) : volume
   const sources = inSyncWith(state, volume, replica)
   const own = sources.find(({ node }) => node === replica.node)
+
+  // Local access promotes no replica on its peers' data. A running primary keeps its guest.
+  if (!own && !isPrimary && isDiskful(replica) && hasLocalAccess(state, volume)) return false
 
   return (own ? [own] : sources).some((source) => isCurrent(state, judged, source))
 }
