@@ -13,6 +13,7 @@ const DRBD_9 = [
   'quorum',
   'random-faults',
   'replica-safety',
+  'tiebreaker-upgrade',
   'transitions',
 ].map((name) => `test/lab/scenarios/${name}.lab.ts`)
 

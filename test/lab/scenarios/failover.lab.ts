@@ -153,7 +153,7 @@ it('all three replicas are identical after the failovers', async () => {
 })
 
 it('live-migrates a VM between two nodes that have no replica of its disk', async () => {
-  await ask(`class create single --replicas 1 --always-replicated ${PATIENT}`)
+  await ask(`class create single --replicas 1 --always-replicated --access remote ${PATIENT}`)
   await ask('volume create lean --size 16MiB --class single')
 
   const holder = lab.host((await ask('volume show lean')).volume.status.replicas[0].node)

@@ -7,7 +7,7 @@ import { seededRng } from '@keelson/shared/runtime'
 import { expect, it } from 'vitest'
 import { createJournal } from './journal.ts'
 import { diskfulNodes, hasNoDifferences, isEqual, isRedundant } from './replicas.ts'
-import { startStorageCluster } from './storage-cluster.ts'
+import { PATIENT, startStorageCluster } from './storage-cluster.ts'
 
 const FAULTS = Number(process.env.FAULTS ?? 50)
 const SEED = Number(process.env.SEED || 1)
@@ -24,7 +24,8 @@ it(`keeps every acknowledged write through ${FAULTS} faults of seed ${SEED}`, {
   const otherThan = (node: string) => pick(NODES.filter((one) => one !== node))
 
   await keelson('volume create files --size 32MiB --class ext4')
-  await keelson('volume create pair --size 32MiB --class pair')
+  await keelson(`class create remote --replicas 2 --access remote ${PATIENT}`)
+  await keelson('volume create pair --size 32MiB --class remote')
 
   const clients = [
     { journal: createJournal('files', true), node: 'n1' },
