@@ -3,7 +3,7 @@
 import { isDiskful, type QuorumMode, type Replica, type Volume } from '@keelson/shared/model'
 import type { StateView } from './cluster-state.ts'
 import { copiesFor, recordedCopies } from './copies.ts'
-import { parkedNode, replicationProfileOf } from './replication.ts'
+import { replicationProfileOf } from './replication.ts'
 
 /** The quorum mode of the volume's storage class. */
 export function quorumModeOf(state: StateView, volume: Volume): QuorumMode {
@@ -11,11 +11,8 @@ export function quorumModeOf(state: StateView, volume: Volume): QuorumMode {
 }
 
 /** The data replicas that take part in replication. */
-export function stayingReplicas(state: StateView, volume: Volume): readonly Replica[] {
-  const parked = parkedNode(state, volume)
-  return volume.status.replicas.filter(
-    (replica) => isDiskful(replica) && replica.phase !== 'Deleting' && replica.node !== parked,
-  )
+export function stayingReplicas(_state: StateView, { status }: Volume): readonly Replica[] {
+  return status.replicas.filter((replica) => isDiskful(replica) && replica.phase !== 'Deleting')
 }
 
 /** The disks that the next write needs. The target of a move does not raise the number. */

@@ -2,10 +2,12 @@
  * Checks the cluster state for inconsistencies in the writers and DRBD connections of replicated
  * volumes.
  */
+
 import type { Volume } from '@keelson/shared/model'
 import { contentUidOf, countedReplicas } from '@keelson/shared/model'
 import type { StateView } from './cluster-state.ts'
-import { connectedReplicas, isLimitedToTwoNodes, parkedNode } from './replication.ts'
+import { connectedReplicas, isLimitedToTwoNodes } from './replication.ts'
+import { makeRoomForTarget } from './retired-replicas.ts'
 
 type Report = (rule: string, subject: string, message: string) => void
 
@@ -46,18 +48,13 @@ function statusIsOneStory({ meta, status }: Volume, report: Report): void {
   }
 }
 
-/** If at most two nodes can connect, no third one does, and the parked replica is not attached. */
+/** If at most two nodes can connect, no third one does. */
 function pairsAreTwo(state: StateView, volume: Volume, report: Report): void {
   if (!isLimitedToTwoNodes(state, volume)) return
 
   const subject = `volume/${volume.meta.name}`
-  const connected = connectedReplicas(state, volume).map(({ node }) => node)
+  const connected = connectedReplicas(makeRoomForTarget(state, volume)).map(({ node }) => node)
   if (connected.length > 2) report('pair-connects-two', subject, connected.join(', '))
-
-  const parked = parkedNode(state, volume)
-  if (parked !== undefined && volume.status.attachments?.some(({ node }) => node === parked)) {
-    report('parked-not-attached', subject, `attached on ${parked}, which takes no part`)
-  }
 }
 
 /** All replicas of a volume have DRBD's numbers, or its only one has none. */

@@ -71,23 +71,9 @@ export function isLimitedToTwoNodes(state: StateView, { status }: Volume): boole
   )
 }
 
-/**
- * Node whose replica keeps its data and takes no part, because only two can be connected and
- * another is taking its place; undefined if none is.
- */
-export function parkedNode(state: StateView, volume: Volume): string | undefined {
-  const { move, replicas } = volume.status
-  const count = replicas.filter(({ phase }) => phase !== 'Deleting').length
-  if (!move || count <= 2 || !isLimitedToTwoNodes(state, volume)) return undefined
-
-  const joining = replicas.find(({ node }) => node === move.toNode)
-  return joining?.phase === 'Deleting' ? undefined : move.fromNode
-}
-
 /** The replicas and diskless clients that take part in replication. */
-export function connectedReplicas(state: StateView, volume: Volume): readonly Replica[] {
-  const parked = parkedNode(state, volume)
-  return volume.status.replicas.filter(({ node, phase }) => node !== parked && phase !== 'Deleting')
+export function connectedReplicas({ status }: Volume): readonly Replica[] {
+  return status.replicas.filter(({ phase }) => phase !== 'Deleting')
 }
 
 /** The diskful replica that begins a new volume for all: the first one that stays. */

@@ -16,6 +16,7 @@ import {
   wasProvisioned,
 } from '@keelson/shared/model'
 import { copiesFor, MINIMUM_COPIES, recordedCopies } from './copies.ts'
+import { withSourceBack } from './retired-replicas.ts'
 
 interface OldReplica extends Replica {
   /** The last report that had the state of the disk. */
@@ -218,7 +219,8 @@ function stageOf({ spec, status }: OldVolume, node: string, mayBeAlone: boolean)
 
 /** Leaves it to the older coordinator to prove a replica current that the record does not name. */
 export function withQuorumHistory(record: unknown): unknown {
-  const volume = record as Volume
+  // The older coordinator would delete a retired source at once. It disconnects one that stays.
+  const volume = withSourceBack(record as Volume)
   if (!usesDrbd(volume)) return volume
 
   const { soleCopies = [], writers: newWriters = [], ...status } = volume.status

@@ -141,3 +141,17 @@ it.for(['move', 'rollback', 'deletion'])('the copy to an added replica yields to
     expect(state().snapshots.has('manual')).toBe(request !== 'deletion')
   }),
 )
+
+it('moves the snapshots along with a replica of DRBD 8.4, which is retired meanwhile', () =>
+  runScenario({ drbd: 8 }, async (scenario) => {
+    const [fromNode = ''] = await createWithSnapshots(scenario, 2)
+    await scenario.run('MoveReplica', { ...MOVE, fromNode })
+    expect(scenario.state().volumes.get('v')!.status.retiredNodes).toEqual([fromNode])
+
+    await settle(scenario)
+    expect(replicaNodes(scenario)).not.toContain(fromNode)
+
+    for (const name of Object.keys(SNAPSHOTS)) {
+      expect(holders(scenario, name)).toEqual(replicaNodes(scenario))
+    }
+  }))

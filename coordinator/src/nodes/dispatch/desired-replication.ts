@@ -21,7 +21,6 @@ import {
   connectedReplicas,
   firstReplica,
   isLimitedToTwoNodes,
-  parkedNode,
   replicationAddressProblem,
   replicationProfileOf,
   requiredCopies,
@@ -45,7 +44,7 @@ export function desiredReplication(
   const { attachments = [], discardingNode, verification } = volume.status
   const secret = secretOf(state, volume)
   const policy = state.classes.get(volume.spec.storageClass)?.spec.replication ?? {}
-  const parked = parkedNode(state, volume) === replica.node || isRetired(volume, replica)
+  const parked = isRetired(volume, replica)
   const connected = configuredReplicas(state, volume)
   const peers = parked ? [] : connected.flatMap((peer) => desiredPeer(state, volume, replica, peer))
   const firstSync = firstSyncOf(state, volume, replica)
@@ -87,7 +86,7 @@ export function desiredReplication(
  * misses in case it has to rejoin. DRBD 8.4 has room for one peer only, and resyncs any other.
  */
 function configuredReplicas(state: StateView, volume: Volume): readonly Replica[] {
-  const connected = connectedReplicas(state, volume)
+  const connected = connectedReplicas(volume)
   if (isLimitedToTwoNodes(state, volume)) return connected
 
   return volume.status.replicas.filter(

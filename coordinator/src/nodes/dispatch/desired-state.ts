@@ -29,7 +29,13 @@ import {
   tasksOf,
   transfersOn,
 } from '../../kinds/index.ts'
-import { firstReplica, nodesWithProtectedData, poolId, type StateView } from '../../state/index.ts'
+import {
+  firstReplica,
+  makeRoomForTarget,
+  nodesWithProtectedData,
+  poolId,
+  type StateView,
+} from '../../state/index.ts'
 import { desiredIoSuspensions } from './desired-io-suspensions.ts'
 import { desiredReplication } from './desired-replication.ts'
 import {
@@ -137,10 +143,12 @@ function desiredPools(state: StateView, node: string): DesiredPool[] {
 /** The desired replica of a volume on a node; undefined if there is none, or none yet. */
 export function desiredReplicaOn(
   state: StateView,
-  volume: Volume,
+  stored: Volume,
   node: string,
   onHeld?: OnHeld,
 ): DesiredReplica | undefined {
+  // A move of 0.5.0 is stored with its source retired only after the next report.
+  const volume = makeRoomForTarget(state, stored)
   const replica = volume.status.replicas.find((candidate) => candidate.node === node)
   if (!replica || waitsForSource(state, volume, replica)) return undefined
 

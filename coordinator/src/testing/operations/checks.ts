@@ -55,8 +55,15 @@ export const keepsData: CommandCheck = (state, { type }) => {
           continue
         }
 
-        // DRBD 8.4 has disconnected the source of a move, which rejoins when the move ends.
-        const rejoining = Number(after.status.discardingNode !== undefined)
+        // DRBD 8.4 connects two nodes, so a move runs on one replica, and keeps the other's data.
+        const isSwap = [before, after].some(({ status: { move, retiredNodes } }) =>
+          retiredNodes?.includes(move?.fromNode ?? ''),
+        )
+
+        const rejoining = Number(
+          isSwap && state.nodes.get(node)?.status.replication?.quorum === false,
+        )
+
         const needed = isOnline(state, node) ? after.spec.replicas - rejoining : 1
         expect(
           healthyReplicas(state, after).length,

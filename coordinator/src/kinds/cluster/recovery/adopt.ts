@@ -2,7 +2,7 @@
 
 import { overlaps, parseIpAddress } from '@keelson/shared/ip'
 import { contentUidOf, type Replica, type Volume } from '@keelson/shared/model'
-import { type Draft, parkedNode, type StateView, type VmRecord } from '../../../state/index.ts'
+import type { Draft, StateView, VmRecord } from '../../../state/index.ts'
 import { assignableRanges } from '../../networks/network/subnets.ts'
 import { newReplica } from '../../storage/replica/allocation.ts'
 import { withStatus } from '../../storage/replica/status.ts'
@@ -96,9 +96,6 @@ function usableOn(
   { clients }: FoundVm,
 ): Volume | undefined {
   if (!volume || volume.status.rollback) return undefined
-
-  // On DRBD 8.4, a restored move disconnects its source, so the volume cannot be attached there.
-  if (parkedNode(state, volume) === node) return undefined
 
   const { replicas } = volume.status
   const localReplica = replicas.find((replica) => replica.node === node)

@@ -6,6 +6,7 @@
 import {
   contentUidOf,
   isLinked,
+  isRetired,
   type ObservedReplica,
   type ReplicationState,
   type Volume,
@@ -14,7 +15,6 @@ import {
   createDraft,
   type Draft,
   isLimitedToTwoNodes,
-  parkedNode,
   type StateView,
 } from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
@@ -46,7 +46,7 @@ export function decideRecoverReplica(
   const stored = state.volumes.get(name)
   if (!stored) return draft.decision({ name })
 
-  let volume = withReportedWrites(state, withReportedRole(stored, node, report), command)
+  let volume = withReportedWrites(withReportedRole(stored, node, report), command)
 
   // Flag the nodes that may have writes that the restored record does not know of.
   for (const writer of unrecordedWriters(stored, node, report)) {
@@ -72,15 +72,21 @@ export function decideRecoverReplica(
   return draft.decision({ name })
 }
 
-/** Lists the reporting node as a sole copy if it is writing, or has left a restored parking. */
+/** Lists the reporting node as a sole copy if it is writing, or has rejoined since the backup. */
 function withReportedWrites(
-  state: StateView,
   volume: Volume,
   { node, report, stamp }: CommandOf<'RecoverReplica'>,
 ): Volume {
   const replica = findReplica(volume, node)
   if (!replica || !volume.status.initialized || report.volumeUid !== contentUidOf(volume)) {
     return volume
+  }
+
+  // The retired source of a move is compared with no other, so the unknown writer leaves it out.
+  const { knownPeers } = report
+  const hasRejoined = knownPeers?.nodes.length && hasNewerEpoch(volume, node, knownPeers)
+  if (hasRejoined && isRetired(volume, replica) && volume.status.move?.fromNode === node) {
+    return withSoleCopy(volume, soleCopyOn(replica, 'Guarded', stamp.now))
   }
 
   // Its deletion is held, so nothing demotes it, and no other node may be attached.
@@ -96,12 +102,7 @@ function withReportedWrites(
     return isReplaced(volume, node) ? withWriter(listed, node, unattached) : listed
   }
 
-  // A parked replica is compared with no other, so the unknown writer does not account for it.
-  const { knownPeers } = report
-  const hasRejoined = knownPeers?.nodes.length && hasNewerEpoch(volume, node, knownPeers)
-  return hasRejoined && parkedNode(state, volume) === node
-    ? withSoleCopy(volume, soleCopyOn(replica, 'Guarded', stamp.now))
-    : volume
+  return volume
 }
 
 /**

@@ -1,6 +1,7 @@
 /** Tells nodes and users what the safety rule has changed in a volume's record. */
+
 import { isRetired, type Replica, type Volume } from '@keelson/shared/model'
-import { type Draft, writesAloneByDesign } from '../../../state/index.ts'
+import { type Draft, heldSource, writesAloneByDesign } from '../../../state/index.ts'
 import { findReplica } from './status.ts'
 
 /** Compares the volume with its stored record. Call it before the volume is stored. */
@@ -23,7 +24,9 @@ export function announceSafetyChanges(draft: Draft, volume: Volume): void {
       wasRetired !== isRetired(volume, replica)
     if (isChanged) draft.touchNode(node)
 
-    if (wasRetired && !hasLeft(replica)) {
+    // The end of an undone move has an event of its own.
+    const isUndone = heldSource(stored)?.node === node && !volume.status.move
+    if (wasRetired && !hasLeft(replica) && !isUndone) {
       const message = `the replica on ${node} stays, because no other is known to have every write`
       draft.event('Warning', 'ReplicaKept', subject, message)
     }

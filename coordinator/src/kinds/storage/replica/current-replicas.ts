@@ -5,7 +5,12 @@
  */
 
 import type { Replica, SoleCopy, Volume } from '@keelson/shared/model'
-import { recordedCopies, type StateView, stayingReplicas } from '../../../state/index.ts'
+import {
+  recordedCopies,
+  replicationProfileOf,
+  type StateView,
+  stayingReplicas,
+} from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
 import { hasComparedWith, seesUpToDate } from './connections.ts'
 import { isFresh, isReporting } from './epochs.ts'
@@ -54,7 +59,16 @@ export function nodesNewerThan(
   const ahead = peersWithUnsentWrites(state, volume, replica)
   if (ahead.length > 0 || isVouchedForByWriter(state, volume, replica)) return ahead
 
-  const uncompared = [...peers.filter((node) => !hasComparedWith(replica, node)), ...retiredNodes]
+  // DRBD 8.4 cannot compare a retired replica once it has a successor. It got that only when
+  // another was current, and every writer since is listed.
+  const isFullPair =
+    peers.length > 0 && replicationProfileOf(state.nodes.get(replica.node))?.quorum === false
+
+  const uncompared = [
+    ...peers.filter((node) => !hasComparedWith(replica, node)),
+    ...(isFullPair ? [] : retiredNodes),
+  ]
+
   if (soleCopies.length > 0) {
     return [...new Set(soleCopies.flatMap((copy) => possibleHolders(copy, replica, uncompared)))]
   }

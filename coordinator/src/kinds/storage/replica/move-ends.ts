@@ -1,8 +1,7 @@
 /** Finds the source and target of a move, and keeps one or both of them when it ends. */
 
-import { isDiskful, type Replica, type ReplicaMove, type Volume } from '@keelson/shared/model'
-import { type Draft, parkedNode, type StateView } from '../../../state/index.ts'
-import { replicasWithAllWrites } from './current-replicas.ts'
+import type { Replica, ReplicaMove, Volume } from '@keelson/shared/model'
+import type { Draft } from '../../../state/index.ts'
 import { crowdsDomain } from './move-target.ts'
 import { dataReplicas } from './preconditions.ts'
 import { retireReplica } from './removal.ts'
@@ -38,7 +37,12 @@ export function withoutMove(draft: Draft, volume: Volume): Volume {
 
 /** Marks the source replica for deletion. Raises FAILED_PRECONDITION if that is unsafe. */
 export function retireSource(draft: Draft, volume: Volume): Volume {
-  return withTargetInSpecNodes(retireReplica(draft, volume, findSourceAndTarget(volume).source))
+  return retireReplica(draft, volume, findSourceAndTarget(volume).source)
+}
+
+/** Ends a move whose target stays. */
+export function finishMove(draft: Draft, volume: Volume): Volume {
+  return withoutMove(draft, withTargetInSpecNodes(volume))
 }
 
 /** Ends the move with the target as an additional replica. */
@@ -49,47 +53,28 @@ export function keepSourceAndTarget(draft: Draft, volume: Volume): Volume {
   // do, record them in `crowdedNodes`, so that healing moves one away later.
   const isCrowded = crowdsDomain(draft.state, volume, toNode, dataReplicas(volume))
   const next = isCrowded ? withStatus(volume, { crowdedNodes: [fromNode, toNode] }) : volume
-  return withoutMove(draft, withTargetInSpecNodes(next))
+  return finishMove(draft, next)
 }
 
 /** Ends the move and removes its target replica. Raises FAILED_PRECONDITION if that is unsafe. */
 export function undoMove(draft: Draft, volume: Volume): Volume {
   const target = findReplica(volume, volume.status.move!.toNode)
   const next = target ? retireReplica(draft, volume, target, { isNew: true }) : volume
-  return withSourceOutdated(draft.state, volume, withoutMove(draft, next))
-}
-
-/**
- * Makes the source replica of an interrupted DRBD 8.4 move discard its changes and resync. DRBD 8.4
- * connects only two nodes, so the source was disconnected ("parked") and may have missed writes.
- *
- * `moving` is the volume during the move, and `ended` is the record to update. It is returned
- * unchanged if no source was parked, or if discarding could lose data.
- */
-export function withSourceOutdated(state: StateView, moving: Volume, ended: Volume): Volume {
-  const discardingNode = parkedNode(state, moving)
-
-  // Without a sole copy, it has missed nothing. Without a current peer, its data may be the best.
-  if (discardingNode === undefined || !moving.status.soleCopies) return ended
-  if (replicasWithAllWrites(state, ended).every(({ node }) => node === discardingNode)) return ended
-
-  // After a restore, only the source's first report shows whether it was used since the backup.
-  if (state.table('node').get(discardingNode)?.awaitsReport) return ended
-
-  return withStatus(ended, { discardingNode })
+  return withoutMove(draft, next)
 }
 
 /**
  * Updates `spec.nodes`, the nodes that the volume is restricted to, at the end of a move. If the
  * target node is not listed, it replaces a listed node that has no replica any more.
  */
-function withTargetInSpecNodes(volume: Volume): Volume {
+export function withTargetInSpecNodes(volume: Volume): Volume {
   const { meta, spec } = volume
   const { target } = findSourceAndTarget(volume)
   const vacated = spec.nodes.find((node) =>
     dataReplicas(volume).every((replica) => replica.node !== node),
   )
-  if (vacated === undefined || !isDiskful(target) || spec.nodes.includes(target.node)) return volume
+  // A move of snapshots alone has no target replica.
+  if (vacated === undefined || !target || spec.nodes.includes(target.node)) return volume
 
   const nodes = spec.nodes.map((node) => (node === vacated ? target.node : node)).sort()
   return { ...volume, meta: { ...meta, generation: meta.generation + 1 }, spec: { ...spec, nodes } }

@@ -5,17 +5,17 @@
 
 import { isDiskful, type Replica, type Volume } from '@keelson/shared/model'
 import type { NodeLoss, Reaction } from '../../../operations/index.ts'
-import type { Draft } from '../../../state/index.ts'
+import { asRetired, type Draft, heldSource, withSourceBack } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
 import { isComplete } from './completion.ts'
 import {
   findSourceAndTarget,
+  finishMove,
   keepSourceAndTarget,
   movesByReplication,
   successMessage,
   undoMove,
   withoutMove,
-  withSourceOutdated,
 } from './move-ends.ts'
 import { hasSynced } from './preconditions.ts'
 import { retireReplica, waitToRetire, whyNotRemovable } from './removal.ts'
@@ -60,18 +60,20 @@ function onDeletedWhileSyncing(
   volume: Volume,
   { message, node }: NodeLoss,
 ): Reaction<Volume> {
-  const { fromNode, toNode } = volume.status.move!
-  if (node === fromNode || node === toNode) {
-    return { action: 'fail', record: withoutMove(draft, volume), message }
+  const { source, target } = findSourceAndTarget(volume)
+
+  // The target has to leave in the same step as a held source rejoins: DRBD 8.4 connects only two.
+  const isHeld = heldSource(volume) !== undefined
+  if (node === target.node && isHeld) {
+    const record = withoutMove(draft, asRetired(withSourceBack(volume), target))
+    return { action: 'fail', record, message }
   }
 
-  // Another peer was deleted. DRBD 8.4 connects only two nodes, so the source was disconnected for
-  // the move and rejoins now. If the target has synced, the source must resync from it. On DRBD 9
-  // the source stays connected, and `withSourceOutdated` changes nothing.
-  const isSourceBehind = hasSynced(findSourceAndTarget(volume).target)
-  const recordToUpdate = volume
-  const record = isSourceBehind ? withSourceOutdated(draft.state, volume, recordToUpdate) : volume
-  return { action: 'continue', record }
+  // A held source rejoins in place of another peer only if the target has no data to offer.
+  const isSourceObsolete = isHeld && hasSynced(target)
+  return node === source.node || node === target.node || isSourceObsolete
+    ? { action: 'fail', record: withoutMove(draft, volume), message }
+    : { action: 'continue', record: volume }
 }
 
 /**
@@ -119,14 +121,16 @@ function replaceLostPeer(
       : { action: 'wait' }
   }
 
+  // Only the transfer of its snapshots holds the source. Healing replaces the peer after the move.
+  if (heldSource(volume)) return { action: 'wait' }
+
   const next = retireReplica(draft, volume, lost)
   // Only a diskless client was lost, so the move goes on.
   if (!isDiskful(lost)) return { action: 'continue', record: next }
 
-  // On DRBD 8.4, the source was disconnected for the move, so it must resync when it rejoins.
   return {
     action: 'fail',
-    record: withSourceOutdated(draft.state, volume, keepSourceAndTarget(draft, next)),
+    record: keepSourceAndTarget(draft, next),
     message: `${loss.message}, so ${target.node} replaces its replica and the one on ${source.node} stays; move it again`,
   }
 }
@@ -158,7 +162,7 @@ export function onLossWhileDropping(
   const cleanup = node === move.fromNode ? `; ${node} removes its replica when it returns` : ''
   return {
     action: 'succeed',
-    record: withoutMove(draft, volume),
+    record: finishMove(draft, volume),
     message: successMessage(move) + cleanup,
   }
 }

@@ -7,8 +7,10 @@ import { isOnline } from '../../common/lookup.ts'
 import { refuseVolume, refuseVolumeInUse } from '../../common/refuse.ts'
 import { vmRequiringLocalReplica } from './busy.ts'
 import { isInFailedPool } from './failed-pools.ts'
-import { dataReplicas, isBeforeFirstSync } from './preconditions.ts'
+import { dataReplicas, describeReplicaPhases, isBeforeFirstSync } from './preconditions.ts'
+import { type Obstacle, whyNoneCurrent } from './proof.ts'
 import { requireRemovable } from './removal.ts'
+import { findSoleCopy } from './sole-copies.ts'
 import { isUsedOn } from './unreachable-node.ts'
 import { findWriter } from './writers.ts'
 
@@ -89,7 +91,7 @@ function requireSyncSource(state: StateView, volume: Volume, leaving: Replica): 
   const others = dataReplicas(volume).filter((replica) => replica !== leaving)
   if (others.length === 0 && leaving.phase === 'Ready') return
 
-  // DRBD 8.4 connects only two nodes, so the leaving replica is disconnected during the move. It
+  // DRBD 8.4 connects only two nodes, so the leaving replica is retired when the move starts. It
   // must therefore be unused, and the other replica must have all of its writes.
   if (others.length > 0 && isLimitedToTwoNodes(state, volume)) {
     if (isUsedOn(volume, node)) {
@@ -105,8 +107,36 @@ function requireSyncSource(state: StateView, volume: Volume, leaving: Replica): 
 
   if (others.some(({ phase }) => phase === 'Ready')) return
 
-  const phases = others.map((replica) => `${replica.node} is ${replica.phase}`).join(', ')
-  refuseVolume(volume, `has no other replica that is Ready: ${phases}`)
+  const phases = describeReplicaPhases(others.length > 0 ? others : [leaving])
+  const { problem, remedy } = whyNoSyncSource(state, volume, leaving, others)
+  refuseVolume(volume, `has no other replica that is Ready: ${phases}`, problem, remedy)
+}
+
+/** Names the replica that has the writes, and how another one gets them. */
+function whyNoSyncSource(
+  state: StateView,
+  volume: Volume,
+  { node, phase }: Replica,
+  others: readonly Replica[],
+): Obstacle {
+  const obstacle = whyNoneCurrent(state, volume)
+  if (obstacle) return obstacle
+
+  const offline = dataReplicas(volume).find((replica) => !isOnline(state, replica.node))?.node
+  const { name } = volume.meta
+  if (phase !== 'Ready') {
+    const remedy = offline ? `bring ${offline} back` : `repair one; see keelson volume show ${name}`
+    return { problem: 'a new replica would have none to sync from', remedy }
+  }
+
+  const role = findSoleCopy(volume, node) ? 'is the sole copy' : 'has the only healthy replica'
+  const broken = offline ?? others.find((other) => other.phase === 'Failed')?.node
+  return {
+    problem: `${node} ${role}, and must stay until another replica is in sync`,
+    remedy: broken
+      ? `${offline ? `bring ${broken} back` : `repair the pool on ${broken}`}, or first replace its replica: keelson volume replica migrate ${name} --node ${broken}`
+      : 'wait for the resync',
+  }
 }
 
 /** The replica under a running VM may be copied. Its move then waits until that VM has left. */

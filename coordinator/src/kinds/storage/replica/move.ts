@@ -4,6 +4,9 @@
  *   Copying    the target replica syncs, and does not count yet; can be cancelled
  *   Dropping   the source replica is retired, and then deleted
  *
+ * DRBD 8.4 connects only two nodes, so its source is retired from the start (`makeRoomForTarget`),
+ * and held until the target can replace it (`heldSource`).
+ *
  * Snapshots and unreplicated volumes are copied by a transfer (`transfer.ts`). A move without
  * `toNode` takes only snapshots off a node. Healing is a move whose source is offline, and
  * `snapshot-repair.ts` starts one without any source, which has nothing to drop.
@@ -11,6 +14,7 @@
 
 import {
   isExpendable,
+  isRetired,
   isSnapshotRepair,
   type Operation,
   type Replica,
@@ -27,7 +31,7 @@ import {
   type StepResult,
   type Wait,
 } from '../../../operations/index.ts'
-import type { Draft, StateView } from '../../../state/index.ts'
+import { type Draft, heldSource, type StateView } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
 import { refusePrecondition, refuseVolumeInUse } from '../../common/refuse.ts'
 import { commandToVacate, describeAttachedUse, vmRequiringLocalReplica } from './busy.ts'
@@ -35,12 +39,14 @@ import { isComplete } from './completion.ts'
 import { isInFailedPool } from './failed-pools.ts'
 import {
   findSourceAndTarget,
+  finishMove,
   keepSourceAndTarget,
   movesByReplication,
   retireSource,
   successMessage,
   undoMove,
   withoutMove,
+  withTargetInSpecNodes,
 } from './move-ends.ts'
 import { onLossWhileCopying, onLossWhileDropping } from './move-node-loss.ts'
 import { dataReplicas } from './preconditions.ts'
@@ -54,6 +60,7 @@ import {
   reserveCopies,
 } from './snapshot-copies.ts'
 import { finishRepair, restoreWaits } from './snapshot-repair.ts'
+import { findSoleCopy } from './sole-copies.ts'
 import { findReplica, withStatus } from './status.ts'
 import { isTransferred, transferFailure, transferProgress } from './transfer.ts'
 import { isLongOffline, isNodeLost, isUsedOn } from './unreachable-node.ts'
@@ -64,7 +71,9 @@ import { deletionWait, replicaWaits } from './waits.ts'
 export const volumeMove: OperationType<Volume, 'Copying' | 'Dropping'> = {
   ...VOLUME_OPERATION_SUBJECT,
   kind: 'VolumeMove',
-  stageOf({ status: { move, replicas } }) {
+  stageOf(volume) {
+    const { move, replicas } = volume.status
+
     // A move of snapshots alone has no source replica, so its transfer shows the stage.
     if (move?.toNode === '') return move.transfer ? 'Copying' : 'Dropping'
 
@@ -72,7 +81,7 @@ export const volumeMove: OperationType<Volume, 'Copying' | 'Dropping'> = {
       ({ node, phase }) => node === move?.fromNode && phase !== 'Deleting',
     )
 
-    return hasSource ? 'Copying' : 'Dropping'
+    return hasSource || heldSource(volume) ? 'Copying' : 'Dropping'
   },
   stages: {
     Copying: {
@@ -197,6 +206,8 @@ function waitsForTransfer(state: StateView, volume: Volume): readonly Wait[] {
 function sourceWaits(state: StateView, volume: Volume): readonly Wait[] {
   const { source, target } = findSourceAndTarget(volume)
   const { node } = source
+  if (isRetired(volume, source)) return findSoleCopy(volume, node) ? [soleCopyWait(volume)] : []
+
   if (!isOnline(state, node)) {
     const wait = waitToRetire(state, volume, source)
     if (wait) return [wait]
@@ -216,6 +227,12 @@ function sourceWaits(state: StateView, volume: Volume): readonly Wait[] {
     : `keelson volume detach ${volume.meta.name} --node ${node}`
 
   return [{ reason: `the volume to be detached from ${node}`, node, remedy }]
+}
+
+function soleCopyWait(volume: Volume): Wait {
+  const { fromNode: node, operation } = volume.status.move!
+  const remedy = `keelson operation cancel ${operation}`
+  return { reason: `the writes that only the retired replica on ${node} may have`, node, remedy }
 }
 
 /**
@@ -378,17 +395,19 @@ function dropSource(draft: Draft, volume: Volume): StepResult<Volume> {
   const { state } = draft
   if (isSnapshotRepair(volume.status.move) || !isTransferOver(draft, volume)) return undefined
 
-  const mustKeepSource =
-    movesByReplication(volume) &&
-    (!isSourceRedundant(state, volume) || vmRequiringSource(state, volume))
-  if (mustKeepSource) return undefined
-
-  touchNodes(draft, volume)
-
   // The copying is over, so remove the agents' transfer order from the move.
   const { transfer: _, ...move } = volume.status.move!
-  const movesOnlySnapshots = move.toNode === ''
-  return [withStatus(movesOnlySnapshots ? volume : retireSource(draft, volume), { move })]
+  const copied = withStatus(volume, { move })
+
+  const hasSource = move.toNode !== '' && !heldSource(volume)
+  const isSourceKept =
+    hasSource &&
+    movesByReplication(volume) &&
+    (!isSourceRedundant(state, volume) || vmRequiringSource(state, volume))
+  if (isSourceKept || heldSource(copied)) return undefined
+
+  touchNodes(draft, volume)
+  return [hasSource ? withStatus(retireSource(draft, volume), { move }) : copied]
 }
 
 /**
@@ -425,6 +444,8 @@ function replaceOfflineSource(draft: Draft, volume: Volume): StepResult<Volume> 
   const { state } = draft
   if (!movesByReplication(volume) || !isTransferOver(draft, volume)) return undefined
 
+  if (heldSource(volume)) return undefined
+
   const { source, target } = findSourceAndTarget(volume)
   if (!isNodeLost(state, volume, source.node) || !isComplete(volume, target)) return undefined
 
@@ -436,7 +457,7 @@ function replaceOfflineSource(draft: Draft, volume: Volume): StepResult<Volume> 
   if (whyNotRemovable(state, volume, source)) return undefined
 
   return [
-    withoutMove(draft, retireSource(draft, volume)),
+    finishMove(draft, retireSource(draft, volume)),
     `rebuilt on ${target.node}; ${source.node} removes its replica when it returns`,
   ]
 }
@@ -471,13 +492,15 @@ function finishWhenDropped(draft: Draft, volume: Volume): StepResult<Volume> {
   const copiedWithoutDrbd = move.offline || move.transferPool !== undefined
 
   if (!movesOnlySnapshots && source) {
-    // The source replica still exists, so wait for its deletion. A failed pool may never confirm
-    // that. A pure DRBD move then ends anyway, and the replica stays on record as Deleting.
-    if (copiedWithoutDrbd || !isInFailedPool(draft.state, source)) return undefined
+    // The source replica still exists, so wait for its deletion. A lost node or a failed pool may
+    // never confirm that. A pure DRBD move then ends anyway, and the replica stays as Deleting.
+    const isLost = isNodeLost(draft.state, volume, source.node) && !isRetired(volume, source)
+    if (copiedWithoutDrbd || !(isLost || isInFailedPool(draft.state, source))) return undefined
 
+    const when = isLost ? 'it returns' : 'its pool returns'
     return [
-      withoutMove(draft, volume),
-      `rebuilt on ${target.node}; ${source.node} removes its replica when its pool returns`,
+      finishMove(draft, volume),
+      `rebuilt on ${target.node}; ${source.node} removes its replica when ${when}`,
     ]
   }
 
@@ -490,7 +513,7 @@ function finishWhenDropped(draft: Draft, volume: Volume): StepResult<Volume> {
 
   // Notify the nodes, so that they delete any snapshot copies that were left unfinished.
   if (move.transferPool !== undefined) touchNodes(draft, volume)
-  return [withStatus(volume, { move: undefined }), successMessage(move)]
+  return [withStatus(withTargetInSpecNodes(volume), { move: undefined }), successMessage(move)]
 }
 
 /**

@@ -5,8 +5,8 @@
 
 import type { Replica, Volume } from '@keelson/shared/model'
 import {
+  heldSource,
   MINIMUM_COPIES,
-  parkedNode,
   recordedCopies,
   type StateView,
   stayingReplicas,
@@ -18,6 +18,7 @@ import { hasApplied, isFresh } from './epochs.ts'
 import { retiredReplicas } from './retirement.ts'
 import { canEnforceCopies, soleCopyOn } from './sole-copies.ts'
 import { findReplica, unlessEmpty, withStatus } from './status.ts'
+import { whyUnreported } from './unrecorded-writers.ts'
 import { activeWriters } from './writers.ts'
 
 /** Evidence that several disks have every write. */
@@ -37,7 +38,11 @@ export function recordRedundancy(state: StateView, original: Volume, now: number
   const proof = proveRedundancy(state, volume)
   if (!proof) return volume
 
-  if (proof.diskCount >= wanted && willStayRedundant(state, volume, proof)) {
+  // A held source may rejoin without the writes that the entries stand for. After a restore, it
+  // may have done so already.
+  const isUnreported = volume.status.move && whyUnreported(state, volume)
+  const isHeld = Boolean(heldSource(volume) ?? isUnreported)
+  if (!isHeld && proof.diskCount >= wanted && willStayRedundant(state, volume, proof)) {
     const settled = withStatus(volume, { retiredNodes: undefined, soleCopies: undefined })
     return withCopies(settled, wanted)
   }
@@ -50,7 +55,7 @@ export function recordRedundancy(state: StateView, original: Volume, now: number
   const hasEnoughDisks = proof.diskCount >= Math.min(wanted, usable.length)
 
   // A lost one has no data to keep.
-  const kept = hasEnoughDisks ? [] : retiredReplicas(volume).map(({ node }) => node)
+  const kept = hasEnoughDisks && !isHeld ? [] : retiredReplicas(volume).map(({ node }) => node)
   const mustList = kept.length < (retiredNodes?.length ?? 0)
   const released = mustList ? withStatus(volume, { retiredNodes: unlessEmpty(kept) }) : volume
 
@@ -111,8 +116,6 @@ function findWitnesses(state: StateView, volume: Volume): readonly Replica[] {
 
 /** Whether all later writes will be on enough disks too. */
 function willStayRedundant(state: StateView, volume: Volume, { witnesses }: Proof): boolean {
-  // A parked replica may rejoin without the writes that the entries stand for.
-  if (parkedNode(state, volume) !== undefined) return false
   if (activeWriters(volume).length === 0) return true
 
   const wanted = wantedCopies(state, volume)

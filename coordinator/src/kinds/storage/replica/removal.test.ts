@@ -1,13 +1,19 @@
 import { RACK_LABEL } from '@keelson/shared/model'
-import { expect, it } from 'vitest'
+import { describe, expect, it } from 'vitest'
 import { deriveDesiredState } from '../../../nodes/dispatch/index.ts'
+import { checkInvariants, RECORD_SCHEMAS, withSourceBack } from '../../../state/index.ts'
 import { keepsDataAndNotifiesNodes } from '../../../testing/operations/checks.ts'
 import {
   loadCluster,
   type ModelCluster,
   prepareCluster,
 } from '../../../testing/operations/index.ts'
-import { report } from '../../../testing/operations/replica-reports.ts'
+import {
+  desiredOn,
+  report,
+  statusOf,
+  takeOffline,
+} from '../../../testing/operations/replica-reports.ts'
 import { dataReplicas } from './preconditions.ts'
 
 /** The target d is complete, and the move waits for a detach from a. */
@@ -159,7 +165,7 @@ it('the refusal to delete a lost node also names a volume that is being restored
 
 it.each([
   [
-    'a replica has finished discarding its changes',
+    'the source of a cancelled move rejoins',
     'DRBD 8.4',
     ['volume move v --from a --to d', 'operation cancel volume/v'],
   ],
@@ -179,6 +185,76 @@ it.each([
     expect(state.volumes.get('v')!.status.discardingNode).toBeUndefined()
   },
 )
+
+describe('a move on DRBD 8.4 whose source is stored as an ordinary replica', () => {
+  /** Schema 26 is written that way for coordinators of 0.5.0, and 27 was at first. */
+  async function storedIn(form: number, ...prepare: string[]) {
+    const cluster = await prepareCluster({ layout: 'DRBD 8.4', prepare })
+    await cluster.script('volume move v --from a --to d')
+
+    const { state } = cluster
+    const moving = state.volumes.get('v')!
+    const written = form === 26 ? moving : withSourceBack(moving)
+    const text = RECORD_SCHEMAS.encode({ kind: 'volume', value: written }, form)
+    const value = RECORD_SCHEMAS.decode('volume', 'v', text)
+    expect(text).not.toMatch(/Deleting|retiredNodes/)
+
+    state.apply([{ kind: 'volume', id: 'v', value }], state.revision)
+    return cluster
+  }
+
+  const nodesOf = (cluster: ModelCluster): string[] =>
+    statusOf(cluster)
+      .replicas.map(({ node, phase }) => `${node} ${phase}`)
+      .sort()
+
+  describe.each([26, 27])('in schema %i', (form) => {
+    it.each([[[]], [['volume attach v --node b']]])('finishes after %j', async (prepare) => {
+      const cluster = await storedIn(form, ...prepare)
+      expect(checkInvariants(cluster.state)).toEqual([])
+      expect(desiredOn(cluster, 'a')).toMatchObject({
+        intent: 'Present',
+        replication: { parked: true },
+      })
+      expect(desiredOn(cluster, 'b')!.replication!.peers).toMatchObject([{ node: 'd' }])
+
+      cluster.settle()
+      expect(cluster.state.runningOperations()).toEqual([])
+      expect(nodesOf(cluster)).toEqual(['b Ready', 'd Ready'])
+    })
+
+    it('can be cancelled', async () => {
+      const cluster = await storedIn(form)
+      report(cluster, 'b', { without: 'd' })
+
+      await cluster.script('observed d volume/v=Ready,syncing=b:1MiB')
+      await cluster.script('operation cancel volume/v')
+      cluster.settle()
+      expect(nodesOf(cluster)).toEqual(['a Ready', 'b Ready'])
+    })
+  })
+})
+
+it('names the cause and a remedy if a sole copy or its peer cannot move', async () => {
+  const cluster = await prepareCluster({ prepare: ['volume attach v --node a'] })
+  const move = (fromNode: string) =>
+    cluster.attempt('MoveReplica', { volume: 'v', fromNode, toNode: 'd', toPool: '' })
+
+  takeOffline(cluster, 'b')
+  report(cluster, 'aa', { without: 'b' })
+  expect(move('a')?.details).toEqual([
+    'a is the sole copy, and must stay until another replica is in sync',
+    'bring b back, or first replace its replica: keelson volume replica migrate v --node b',
+  ])
+
+  takeOffline(cluster, 'a')
+  await cluster.script('drbd b 9')
+  report(cluster, 'b', { without: 'a' })
+  expect(move('b')?.details).toEqual([
+    'a may have writes that b lacks, because it is the sole copy',
+    'bring a back, or discard those writes: keelson volume attach v --node b --force',
+  ])
+})
 
 it('refuses to attach a volume on the source node of a move until the move has deleted the snapshots there', async () => {
   const cluster = await prepareCluster({ prepare: ['snapshot create s --volume v'] })

@@ -15,15 +15,19 @@ import {
   type Volume,
 } from '@keelson/shared/model'
 import { offlineWait, type Wait } from '../../../operations/index.ts'
-import type { Draft, StateView } from '../../../state/index.ts'
-import { parkedNode } from '../../../state/index.ts'
+import {
+  asRetired,
+  type Draft,
+  isLimitedToTwoNodes,
+  type StateView,
+  withSourceBack,
+} from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
 import { replicasWithAllWrites } from './current-replicas.ts'
 import { isFresh } from './epochs.ts'
 import { describeUnsentWrites } from './out-of-sync.ts'
 import { dataReplicas, describeReplicaPhases, hasSynced } from './preconditions.ts'
 import { whyNotCurrent } from './proof.ts'
-import { withRetiredNode } from './retirement.ts'
 import { findSoleCopy } from './sole-copies.ts'
 import { isTransferred } from './transfer.ts'
 import { connectedPeerOf, isConfirmedOff, isUsedOn } from './unreachable-node.ts'
@@ -52,10 +56,11 @@ export interface RemovalObstacle {
  */
 export function whyNotRemovable(
   state: StateView,
-  volume: Volume,
+  original: Volume,
   replica: Replica,
   { isNew = false }: RemovalOptions = {},
 ): RemovalObstacle | undefined {
+  const volume = isNew ? withSourceBack(original) : original
   const { node } = replica
 
   // A rollback is discarding the volume's data, so only the snapshot to roll back to must survive.
@@ -124,23 +129,14 @@ function hasNoWritesOfItsOwn(state: StateView, volume: Volume, replica: Replica)
   const others = dataReplicas(volume).filter(({ node }) => node !== replica.node)
   if (canStartFromSnapshot(state, volume, others)) return true
 
-  // The source of a move on DRBD 8.4 has taken no write since it was parked, and cannot rejoin.
-  const parked = parkedNode(state, volume)
-  if (parked === replica.node) {
-    const isSoleCopy = soleCopies?.some(({ node }) => node === parked)
-    return (
-      !isSoleCopy &&
-      !whyUnreported(state, volume) &&
-      replicasWithAllWrites(state, volume).length >= 2
-    )
-  }
+  const replacedSource = move?.toNode === replica.node && others.length === 2
+  if (!replacedSource || !isLimitedToTwoNodes(state, volume)) return false
 
-  if (parked === undefined || move?.toNode !== replica.node) return false
-
-  // Each writer beside a parked source is listed, so the entries show whether there was one.
+  // Each writer since the source was retired is listed, so the entries show whether there was one.
   const isEmpty = isFresh(state, replica) && !hasSynced(replica)
-  const wasWritten = soleCopies?.some(({ node }) => node !== parked) ?? false
-  return activeWriters(volume).length === 0 && (isEmpty || !wasWritten)
+  const wasWritten = soleCopies?.some(({ node }) => node !== move.fromNode) ?? false
+  const isWritten = activeWriters(volume).some(({ node }) => node !== move.fromNode)
+  return !isWritten && (isEmpty || !wasWritten)
 }
 
 /** Raises FAILED_PRECONDITION with the reason `breaks-redundancy` unless the replica can go. */
@@ -167,11 +163,12 @@ export function requireRemovable(
  */
 export function retireReplica(
   draft: Draft,
-  volume: Volume,
+  original: Volume,
   replica: Replica,
   options?: RemovalOptions,
 ): Volume {
   const { state } = draft
+  const volume = options?.isNew ? withSourceBack(original) : original
   requireRemovable(state, volume, replica, options)
   touchNodes(draft, volume)
 
@@ -180,18 +177,12 @@ export function retireReplica(
     !isClearingForRollback(volume) &&
     !hasNoWritesOfItsOwn(state, volume, replica)
 
-  return needsProof ? asRetired(volume, replica) : asDeleting(volume, replica)
-}
+  const { node } = replica
+  const leaving = needsProof
+    ? asRetired(volume, replica)
+    : withReplicasDeleting(volume, (other) => other.node === node)
 
-function asRetired(volume: Volume, replica: Replica): Volume {
-  return withRetiredNode(asDeleting(volume, replica), replica.node)
-}
-
-function asDeleting(volume: Volume, { node }: Replica): Volume {
-  return withoutAttachment(
-    withReplicasDeleting(volume, (replica) => replica.node === node),
-    node,
-  )
+  return withoutAttachment(leaving, node)
 }
 
 /**

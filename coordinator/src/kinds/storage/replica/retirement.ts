@@ -2,12 +2,19 @@
  * A replica that leaves is retired first: its peers stop replicating to it, and it keeps its data.
  * `redundancy.ts` releases it for deletion. If the others fail before that, it rejoins.
  */
+
 import { isRetired, type Replica, type Volume } from '@keelson/shared/model'
-import { isLimitedToTwoNodes, type StateView, stayingReplicas } from '../../../state/index.ts'
+import {
+  isLimitedToTwoNodes,
+  type StateView,
+  stayingReplicas,
+  withRejoined,
+} from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
 import { showsAllWrites } from './current-replicas.ts'
 import { isFresh } from './epochs.ts'
-import { unlessEmpty, withStatus } from './status.ts'
+import { dataReplicas } from './preconditions.ts'
+import { withStatus } from './status.ts'
 
 /** Counts the node's disk among those that may have writes, until the others are proven current. */
 export function withRetiredNode(volume: Volume, node: string): Volume {
@@ -37,23 +44,11 @@ export function reinstateIfNeeded(state: StateView, volume: Volume): Volume {
   return staying.every(hasNoProof) ? reinstate(volume, retired) : volume
 }
 
-/** Makes a retired replica an ordinary one again. A move goes on to retire its source later. */
+/** Makes a retired replica count again. A move goes on to retire its source later. */
 export function reinstate(volume: Volume, retired: Replica): Volume {
-  const { spec, status } = volume
-  const { retiredNodes = [] } = status
-  const replicas = status.replicas.map((replica): Replica => {
-    return replica === retired ? { ...replica, phase: 'Unknown', message: '' } : replica
-  })
+  const rejoined = withRejoined(volume, retired)
+  if (volume.status.move) return rejoined
 
-  const reinstated = withStatus(volume, {
-    replicas,
-    retiredNodes: unlessEmpty(retiredNodes.toSpliced(retiredNodes.indexOf(retired.node), 1)),
-  })
-  if (status.move) return reinstated
-
-  const replicaCount = replicas.filter(
-    ({ phase, role }) => role === 'Diskful' && phase !== 'Deleting',
-  ).length
-
-  return { ...reinstated, spec: { ...spec, replicas: Math.max(spec.replicas, replicaCount) } }
+  const replicas = Math.max(volume.spec.replicas, dataReplicas(rejoined).length)
+  return { ...rejoined, spec: { ...volume.spec, replicas } }
 }

@@ -3,7 +3,12 @@
  * stated in docs/explanation/replica-safety.md, and test/model checks it.
  */
 import { isClearingForRollback, sameData, type Volume } from '@keelson/shared/model'
-import { connectedReplicas, requiredCopies, type StateView } from '../../../state/index.ts'
+import {
+  connectedReplicas,
+  makeRoomForTarget,
+  requiredCopies,
+  type StateView,
+} from '../../../state/index.ts'
 import { withNewEpoch } from './epochs.ts'
 import { updateGrants } from './grants.ts'
 import { listSourceOfNewReplica, recordRedundancy } from './redundancy.ts'
@@ -23,6 +28,7 @@ type Step = (state: StateView, volume: Volume, now: number) => Volume
 
 /** These need no report from after the change that is being stored. */
 const STEPS_AT_ONCE: readonly Step[] = [
+  makeRoomForTarget,
   followAttachments,
   replaceLostWriters,
   listSourceOfNewReplica,
@@ -71,7 +77,7 @@ function withEpochAfter(state: StateView, before: Volume, after: Volume): Volume
 function configurationOf(state: StateView, volume: Volume): readonly unknown[] {
   const { copies, discardingNode, retiredNodes, soleCopies } = volume.status
   const listed = soleCopies?.map(({ node, remote }) => `${node} ${remote}`)
-  const members = connectedReplicas(state, volume).map(
+  const members = connectedReplicas(volume).map(
     ({ node, role }) =>
       `${node} ${role} ${isReplaced(volume, node)} ${requiredCopies(state, volume, node)}`,
   )

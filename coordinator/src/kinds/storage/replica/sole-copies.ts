@@ -4,13 +4,14 @@
  */
 import {
   isDiskful,
+  isRetired,
   type PossibleWriter,
   type Replica,
   type SoleCopy,
   type SoleCopyStage,
   type Volume,
 } from '@keelson/shared/model'
-import { parkedNode, type StateView, writesAloneByDesign } from '../../../state/index.ts'
+import { isLimitedToTwoNodes, type StateView, writesAloneByDesign } from '../../../state/index.ts'
 import { inSyncWith } from './current-replicas.ts'
 import { findReplica, unlessEmpty, withStatus } from './status.ts'
 import { activeWriters } from './writers.ts'
@@ -62,8 +63,11 @@ export function canEnforceCopies(state: StateView, volume: Volume, writer: Repli
   // Protocol A acknowledges a write before it has left the node.
   if (state.classes.get(volume.spec.storageClass)?.spec.replication?.protocol === 'A') return false
 
-  // A parked replica misses every write, but may rejoin.
-  if (parkedNode(state, volume) !== undefined || writesAloneByDesign(state, volume)) return false
+  if (writesAloneByDesign(state, volume)) return false
+
+  // On DRBD 8.4, a change of the peer lifts the freeze, and a retired peer may yet rejoin.
+  const hasRetiredPeer = volume.status.replicas.some((replica) => isRetired(volume, replica))
+  if (hasRetiredPeer && isLimitedToTwoNodes(state, volume)) return false
 
   // An agent of 0.5.0 does not report the number, and counts votes instead of disks.
   return writer.enforcedCopies !== undefined

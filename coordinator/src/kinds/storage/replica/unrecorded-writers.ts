@@ -4,6 +4,7 @@
  */
 import {
   contentUidOf,
+  isRetired,
   type PossibleWriter,
   type Replica,
   type ReplicationState,
@@ -121,7 +122,7 @@ export function requireKnownWriters(state: StateView, volume: Volume, node: stri
 
   // Each node that may have data must have reported since the restore, or be fenced. Quorum is no
   // substitute, because any of them may have been granted the sole copy since the backup.
-  for (const { node: other } of volume.status.replicas.filter(mayHaveDisk)) {
+  for (const { node: other } of possibleDisks(volume)) {
     if (!state.table('node').get(other)?.awaitsReport || isConfirmedOff(state, volume, other)) {
       continue
     }
@@ -134,9 +135,12 @@ export function requireKnownWriters(state: StateView, volume: Volume, node: stri
   }
 }
 
-/** Whether the replica may hold data after a cluster restore. A client may have gained a disk. */
-function mayHaveDisk({ phase }: Replica): boolean {
-  return phase !== 'Deleting'
+/** The replicas that may hold data by now: a client may have a disk, and a move may be undone. */
+function possibleDisks(volume: Volume): readonly Replica[] {
+  const { move, replicas } = volume.status
+  return replicas.filter(
+    (one) => one.phase !== 'Deleting' || (one.node === move?.fromNode && isRetired(volume, one)),
+  )
 }
 
 /**
@@ -159,7 +163,7 @@ export function whyUnreported(
   const isAwaited = ({ node }: Replica): boolean =>
     state.table('node').get(node)?.awaitsReport === true && !isConfirmedOff(state, volume, node)
 
-  const node = volume.status.replicas.filter(mayHaveDisk).find(isAwaited)?.node
+  const node = possibleDisks(volume).find(isAwaited)?.node
   if (node === undefined) return undefined
 
   return {

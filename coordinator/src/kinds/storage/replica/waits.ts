@@ -5,7 +5,7 @@
 
 import { isDiskful, isRetired, type Replica, type Volume } from '@keelson/shared/model'
 import { copyTimeMs, type Wait } from '../../../operations/index.ts'
-import { parkedNode, type StateView } from '../../../state/index.ts'
+import type { StateView } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
 import { findUnconfirmingSource } from './completion.ts'
 import { disconnectedReplicaPair } from './connections.ts'
@@ -19,15 +19,11 @@ export function replicaWaits(state: StateView, volume: Volume): readonly Wait[] 
     ({ phase, role }) => phase !== 'Deleting' && role !== 'Diskless',
   )
 
-  // On DRBD 8.4, the source of a move is disconnected on purpose ("parked"), which is no cause to
-  // wait.
-  const parked = parkedNode(state, volume)
-
   // New replicas are last in the list, and the likeliest cause of a wait.
   const waits = members.toReversed().flatMap((replica): Wait | [] => {
     const { node, phase, sizeBytes } = replica
     if (!isOnline(state, node)) return { reason: `node ${node}`, node }
-    if (node === parked) return []
+
     if (phase !== 'Ready') return syncWait(volume, replica)
 
     const source = isDiskful(replica) && findUnconfirmingSource(volume, replica)
@@ -39,7 +35,7 @@ export function replicaWaits(state: StateView, volume: Volume): readonly Wait[] 
     return isTooSmall ? { reason: `the replica on ${node} to grow`, node } : []
   })
 
-  const disconnected = parked === undefined && disconnectedReplicaPair(volume)
+  const disconnected = disconnectedReplicaPair(volume)
   if (!disconnected) return waits
 
   const [node, peer] = disconnected

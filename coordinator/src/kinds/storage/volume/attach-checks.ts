@@ -11,8 +11,8 @@ import {
 import {
   allowsRemoteAccess,
   dualPrimaryCopies,
+  heldSource,
   isDisklessWriter,
-  parkedNode,
   replicationAddressProblem,
   replicationProfileOf,
   type StateView,
@@ -47,6 +47,14 @@ export function withUsableReplica(
   const { move } = volume.status
   const localReplica = findReplica(volume, node)
 
+  if (heldSource(volume)?.node === node) {
+    refuseVolume(
+      volume,
+      `cannot be used on ${node}: another replica is taking its place`,
+      `wait for operation ${move?.operation}, or cancel it`,
+    )
+  }
+
   // A move can still be running after its source replica is gone. It knows that replica only by its
   // node, and would take a new diskless client there for it. A move of snapshots alone (empty
   // `toNode`) has no source replica.
@@ -62,15 +70,6 @@ export function withUsableReplica(
 
   // Its peers refuse it until it has stepped down.
   if (isReplaced(volume, node)) refuseVolumeInUse(volume, `is still being detached from ${node}`)
-
-  // On DRBD 8.4, the source of a move is disconnected ("parked") until the move ends.
-  if (parkedNode(state, volume) === node) {
-    refuseVolume(
-      volume,
-      `cannot be used on ${node}: another replica is taking its place`,
-      `wait for operation ${move?.operation}, or cancel it`,
-    )
-  }
 
   if (localReplica && isDiskful(localReplica)) {
     requireLocalData(state, volume, localReplica, force)

@@ -320,7 +320,7 @@ function replaceReplica(draft: Draft, volume: Volume, node: string): string {
   const request = { stamp, volume: volume.meta.name, fromNode: node, toNode: '', toPool: '' }
 
   // A fenced node no longer needs its attachment. On DRBD 8.4 it could not keep it anyway, because
-  // its replica is disconnected during the move.
+  // its replica is retired for the move.
   const detached = isConfirmedOff(state, volume, node) ? withoutAttachment(volume, node) : volume
 
   const { operation } = beginMove(draft, detached, replica, request)

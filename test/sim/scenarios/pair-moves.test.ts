@@ -1,15 +1,113 @@
-/** DRBD 8.4 disconnects the source of a move, and cannot compare its data until the move ends. */
-import { expect, it } from 'vitest'
+/** DRBD 8.4 connects two nodes, so a move retires its source first, and an undone one takes it back. */
+import { describe, expect, it } from 'vitest'
 import { volumesOn } from '../devices.ts'
 import { checkRepaired } from '../overlapping/liveness.ts'
 import { runScenario, type Scenario } from '../scenario.ts'
-import { ATTACH, completeDisks, expectRepaired, nodesOf, statusOf, untilWritten } from './steps.ts'
+import {
+  ATTACH,
+  completeDisks,
+  expectRepaired,
+  nodesOf,
+  postponeHealing,
+  soleCopiesOf,
+  statusOf,
+  untilWritten,
+} from './steps.ts'
 
 /** Creates the volume with two replicas. Returns their nodes, followed by the other nodes. */
 async function createOnTwoNodes(scenario: Scenario): Promise<string[]> {
   await scenario.createVolume('v', { replicas: 2 })
   return nodesOf(scenario)
 }
+
+/** Starts a move whose target cannot sync. Returns the nodes, and the repair of the target's links. */
+async function stallMove(scenario: Scenario, { isWritten }: { readonly isWritten: boolean }) {
+  const { faults, run, wait } = scenario
+  await postponeHealing(scenario)
+
+  const [source = '', peer = '', target = ''] = await createOnTwoNodes(scenario)
+  await run('AttachVolume', { ...ATTACH, node: peer })
+  await untilWritten(scenario)
+  if (!isWritten) await run('DetachVolume', { volume: 'v', node: peer })
+
+  await wait(3_000)
+  faults.cutLink(peer, target)
+  await run('MoveReplica', { volume: 'v', fromNode: source, toNode: target, toPool: '' })
+  await wait(5_000)
+
+  expect(statusOf(scenario).retiredNodes).toEqual([source])
+  expect(soleCopiesOf(scenario)).toEqual(isWritten ? [peer] : [])
+  expect(completeDisks(scenario).includes(source)).toBe(!isWritten)
+  return { peer, source, target }
+}
+
+const cancelMove = (scenario: Scenario): Promise<void> =>
+  scenario.run('CancelOperation', { name: statusOf(scenario).move!.operation })
+
+describe.each([true, false])('a move that has yet to sync (written: %s)', (isWritten) => {
+  it('keeps its source while the target is off, and resyncs it when it is cancelled', () =>
+    runScenario({ drbd: 8 }, async (scenario) => {
+      const { peer, source, target } = await stallMove(scenario, { isWritten })
+      scenario.faults.powerOff(target)
+      await scenario.wait(60_000)
+      expect(volumesOn(scenario.host(source))).toHaveLength(1)
+
+      await cancelMove(scenario)
+      await scenario.until(() => statusOf(scenario).phase === 'Ready')
+      await expectRepaired(scenario)
+      expect(completeDisks(scenario).toSorted()).toEqual([peer, source].toSorted())
+      expect(volumesOn(scenario.host(target))).toEqual([])
+    }))
+
+  it('takes its source back if the target is destroyed', () =>
+    runScenario({ drbd: 8, nodes: 4 }, async (scenario) => {
+      const { peer, source, target } = await stallMove(scenario, { isWritten })
+      scenario.faults.destroy(target)
+      await scenario.wait(15_000)
+      await scenario.run('LoseNode', { node: target, acceptDataLoss: false })
+
+      await expectRepaired(scenario)
+      expect(completeDisks(scenario).toSorted()).toEqual([peer, source].toSorted())
+    }))
+
+  it('needs consent to lose its peer only if that has written', () =>
+    runScenario({ drbd: 8 }, async (scenario) => {
+      const { attempt, faults, run, wait } = scenario
+      const { peer, source, target } = await stallMove(scenario, { isWritten })
+      faults.destroy(peer)
+      await wait(15_000)
+      await run('ConfirmNodeOff', { node: peer, why: 'destroyed' })
+
+      const refusal = await attempt('LoseNode', { node: peer, acceptDataLoss: false })
+      expect(refusal?.reason).toBe(isWritten ? 'breaks-redundancy' : undefined)
+      if (refusal) await run('LoseNode', { node: peer, acceptDataLoss: true })
+
+      await expectRepaired(scenario)
+      expect(completeDisks(scenario).toSorted()).toEqual([source, target].toSorted())
+    }))
+})
+
+it('can use the source of an unwritten move, which is cancelled while its peer is off', () =>
+  runScenario({ drbd: 8 }, async (scenario) => {
+    const { attempt, faults, run, wait } = scenario
+    const { peer, source } = await stallMove(scenario, { isWritten: false })
+    faults.powerOff(peer)
+    await wait(15_000)
+
+    const refusal = await attempt('AttachVolume', { ...ATTACH, node: source })
+    expect(refusal?.message).toMatch('another replica is taking its place')
+
+    await cancelMove(scenario)
+    await wait(5_000)
+    await run('AttachVolume', { ...ATTACH, node: source })
+    await untilWritten(scenario)
+
+    // The peer began a data generation for the target, which DRBD takes for changes.
+    faults.repair()
+    await wait(10_000)
+    await run('ResolveSplitBrain', { volume: 'v', discardNode: peer })
+    await expectRepaired(scenario)
+  }))
 
 /** Fails the writer's pool while its peer moves. Returns the nodes, and the pool's repair. */
 async function failPoolDuringMove(scenario: Scenario) {
@@ -81,7 +179,8 @@ it('after a cluster restore, does not finish a replica move until the source nod
     faults.restore(world.disk.clone())
     await wait(60_000)
 
-    expect(statusOf(scenario).replicas[0]).toMatchObject({ node: source, phase: 'Unknown' })
+    expect(statusOf(scenario).replicas[0]).toMatchObject({ node: source })
+    expect(statusOf(scenario).retiredNodes).toEqual([source])
     expect(statusOf(scenario).move).toBeDefined()
   }))
 
@@ -111,6 +210,7 @@ it.each([
       // The former source writes while the next move has disconnected the other replica.
       faults.cutReplication(nextTarget)
       await run('AttachVolume', { ...ATTACH, node: source })
+      await untilWritten(scenario)
       await move(peer, nextTarget)
       await wait(3_000)
 
@@ -133,7 +233,7 @@ it.each([
       expect(completeDisks(scenario)).toEqual([source])
 
       const refusal = await attempt('AttachVolume', { ...ATTACH, node: peer })
-      expect(refusal?.message).toMatch('outdated')
+      expect(refusal?.message).toMatch('may have newer writes')
     }),
 )
 
