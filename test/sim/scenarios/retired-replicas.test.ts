@@ -5,6 +5,7 @@ import { runScenario, type Scenario } from '../scenario.ts'
 import {
   ATTACH,
   completeDisks,
+  expectNoWrites,
   expectRepaired,
   kernelOf,
   nodesOf,
@@ -73,6 +74,29 @@ it('makes the survivor of DRBD 8.4 Ready if it has booted without a peer that is
     await run('LoseNode', { node: dead, acceptDataLoss: false })
     await expectRepaired(scenario)
     expect(completeDisks(scenario)).toHaveLength(2)
+  }))
+
+it('keeps a detaching writer of DRBD 8.4 frozen if its only peer is deleted before its grant', () =>
+  runScenario({ drbd: 8 }, async (scenario) => {
+    const { faults, mounts, run, until, wait } = scenario
+    const [writer = '', dead = ''] = await startWriter(scenario, 2)
+
+    // Beside a second primary, the writer gets no grant, and freezes with a write in flight.
+    await run('AttachVolume', { ...ATTACH, node: dead, sharedMs: 60_000 })
+    mounts.remove('v')
+    mounts.add(writer, 'v')
+    await until(() => kernelOf(scenario, dead)?.role === 'Primary')
+    faults.destroy(dead)
+    await wait(5_000)
+    await run('DetachVolume', { volume: 'v', node: writer })
+    await run('DetachVolume', { volume: 'v', node: '' })
+    await expectNoWrites(scenario, 15_000)
+
+    // The simulation fails if that write is acknowledged before a sole copy is recorded.
+    await run('ConfirmNodeOff', { node: dead, why: 'destroyed' })
+    await run('LoseNode', { node: dead, acceptDataLoss: true })
+    await until(() => !statusOf(scenario).writers)
+    await expectRepaired(scenario)
   }))
 
 it('resyncs the writes that a retired replica has missed when it rejoins', () =>
