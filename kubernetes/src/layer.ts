@@ -119,6 +119,7 @@ function pictureOf(world: ControllerContext): ExtenderState {
     claimed: createClaimLookup(world),
     hostOf,
     hosts: world.cluster.nodes.all,
+    classes: world.cluster.storageClasses.all,
     listed: Promise.all([listed, ...lists]),
   }
 }

@@ -248,14 +248,22 @@ describe('anti-affinity', () => {
   it.each(['n0', 'n1', 'n2'])(
     'between a VM and its new volume puts the VM on %s, the only node without a replica',
     (freeNode) => {
-      const volume = volumeDemand({ replicas: 2, rules: { excludedNodes: [freeNode] } })
+      const scene = three()
+      scene.storageClass('remote', { access: 'Remote' })
+
+      const volume = volumeDemand({
+        replicas: 2,
+        storageClass: 'remote',
+        rules: { excludedNodes: [freeNode] },
+      })
+
       const demand = vmDemand({
         newVolumes: [volume],
         volumeLocality: 'Preferred',
         rules: apartFrom('Volume', 'data'),
       })
 
-      const { node } = placeVm(three().state, SUBJECT, demand, ['data'], BRIEF)
+      const { node } = placeVm(scene.state, SUBJECT, demand, ['data'], BRIEF)
 
       expect(node).toBe(freeNode)
     },

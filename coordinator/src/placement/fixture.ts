@@ -45,7 +45,7 @@ export interface PlacementFixture {
 }
 
 type Rules = Partial<PlacementRules>
-type VolumeRules = Rules & { readonly tenant?: string }
+type VolumeRules = Rules & { readonly tenant?: string; readonly storageClass?: string }
 
 /** A VM of 4 shared vCPUs and 4 GiB unless changed. */
 export function computeOf(changes: Partial<ComputeDemand> = {}): ComputeDemand {
@@ -220,14 +220,14 @@ function volumeOf(
   name: string,
   sizeGib: number,
   nodes: readonly string[],
-  { tenant, ...rules }: VolumeRules,
+  { storageClass = '', tenant, ...rules }: VolumeRules,
 ): Volume {
   const sizeBytes = sizeGib * GIB
   return {
     meta: { ...metaOf(name), ...(tenant !== undefined && { tenant }) },
     spec: {
       sizeBytes,
-      storageClass: '',
+      storageClass,
       pool: '',
       replicas: nodes.length,
       nodes: [],

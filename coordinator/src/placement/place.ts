@@ -69,7 +69,7 @@ export function findVolumePlaces(
   const chooser = view.chooser(volume.policy.weights)
   const { fleet } = view
   const chosenPools = isSatisfiable(volume)
-    ? chooser.chooseVolume(volume.request, volume.seed)
+    ? chooser.chooseVolume(volume.request, volume.seed, fleet.nodeRow(options.preferredNode ?? ''))
     : null
   if (!chosenPools) {
     return {

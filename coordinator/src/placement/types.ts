@@ -19,6 +19,8 @@ export interface PlaceOptions {
   readonly replicated?: boolean
   /** Existing data that is copied to each new replica, and needs physical space. */
   readonly copyBytes?: number | undefined
+  /** Gets one of a new volume's replicas, unless no placement then satisfies the rules. */
+  readonly preferredNode?: string | undefined
   /** The sector size of the existing data and replicas. */
   readonly sectorBytes?: number | undefined
 }

@@ -4,6 +4,7 @@ import {
   type PlacementRules,
   ReplicaPhase,
   type Volume,
+  VolumeAccess,
   VolumePhase,
 } from '@keelson/shared/api'
 import { NODE_SEGMENT, parseVolumeCapability, requiredName } from '@keelson/shared/csi'
@@ -60,9 +61,16 @@ export function volumeHandlers(cluster: Cluster, labelsNodes: boolean): Handlers
         sizeBytes: chooseSizeBytes(request.capacityRange, source?.sizeBytes),
       }
 
-      const { replicas, storageClass } = await resolveClassStorage(cluster, wanted.classParameters)
+      const { replicas, rules, storageClass } = await resolveClassStorage(
+        cluster,
+        wanted.classParameters,
+      )
       if (replicas > 1 || source) {
-        await make(cluster, wanted, [[]])
+        // With local access, the pod can start on its node only if that has a replica.
+        const [podNodes = []] = candidateNodeSets(request.accessibilityRequirements)
+        const isLocal = rules?.access !== VolumeAccess.VOLUME_ACCESS_REMOTE
+        const preferredNode = isLocal && podNodes.length === 1 ? podNodes[0] : undefined
+        await make(cluster, { ...wanted, preferredNode }, [[]])
       } else {
         // A request with nodes gets no default class, so it has to name the class.
         const classParameters = { ...wanted.classParameters, storageClass }
@@ -167,6 +175,7 @@ interface Wanted {
   readonly sizeBytes: bigint
   readonly source: Source | undefined
   readonly classParameters: ClassParameters
+  readonly preferredNode?: string | undefined
 }
 
 /** What follows from the claim that a volume is made for. */
@@ -183,7 +192,7 @@ async function make(
   [nodes = [], ...others]: readonly (readonly string[])[],
 ): Promise<void> {
   const { api } = cluster
-  const { labels, name, owner, rules, sizeBytes, source, classParameters } = wanted
+  const { labels, name, owner, preferredNode, rules, sizeBytes, source, classParameters } = wanted
   const { pool, replicas, storageClass } = classParameters
   const copy = { ...owner, labels, replicas, sizeBytes, storageClass }
   try {
@@ -193,7 +202,14 @@ async function make(
       await api.volumes.cloneVolume({ ...copy, volume: source.name, name })
     } else {
       const spec = { nodes: [...nodes], pool, replicas, rules, sizeBytes, storageClass }
-      await api.volumes.createVolume({ ...owner, labels, name, spec, omitReport: true })
+      await api.volumes.createVolume({
+        ...owner,
+        labels,
+        name,
+        preferredNode,
+        spec,
+        omitReport: true,
+      })
     }
   } catch (error) {
     if (isCode(error, 'RESOURCE_EXHAUSTED') && others.length > 0) {

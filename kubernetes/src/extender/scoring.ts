@@ -1,6 +1,6 @@
 /** Filters and scores nodes for a pod by the location of its volumes. */
 import { type Node, NodePhase, ReplicaPhase, ReplicaRole, type Volume } from '@keelson/shared/api'
-import { isReplicated, whyCannotAttach } from '../cluster/index.ts'
+import { isReplicated, type ReachFacts, whyCannotAttach } from '../cluster/index.ts'
 
 /** Highest score that the scheduler knows. */
 const BEST = 10
@@ -37,10 +37,10 @@ export function whyCannotMount(name: string, host: Node | undefined): string | u
 export function whyCannotAttachAll(
   host: Node,
   volumes: readonly Volume[],
-  hosts: ReadonlyMap<string, Node>,
+  facts: ReachFacts,
 ): string | undefined {
   return volumes
     .filter(isReplicated)
-    .map((volume) => whyCannotAttach(host, volume, hosts))
+    .map((volume) => whyCannotAttach(host, volume, facts))
     .find(Boolean)
 }

@@ -30,6 +30,7 @@ it("the scheduler extender waits until its cache is loaded, then answers for the
     claimed: () => claimed,
     listed,
     hosts: () => new Map([['host-1', online]]),
+    classes: () => new Map(),
     hostOf: (node: string) => node.replace('node', 'host'),
   }
 

@@ -4,7 +4,7 @@
  * the scheduler.
  */
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
-import type { Node } from '@keelson/shared/api'
+import type { Node, StorageClass } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
 import { type ClaimLookup, findPodVolumes, type Pod } from '../kinds/index.ts'
 import { localityScores, whyCannotAttachAll, whyCannotMount } from './scoring.ts'
@@ -14,6 +14,7 @@ export interface ExtenderState {
   /** Resolves when all of it is known; questions wait for that. */
   readonly listed: Promise<unknown>
   claimed(): ClaimLookup
+  classes(): ReadonlyMap<string, StorageClass>
   /** Keelson nodes by name. */
   hosts(): ReadonlyMap<string, Node>
   /** The Keelson node name of a Kubernetes node. */
@@ -101,7 +102,7 @@ async function answer(request: IncomingMessage, picture: ExtenderState): Promise
       const host = picture.hostOf(node)
       const refusal =
         whyCannotMount(host, hosts.get(host)) ??
-        whyCannotAttachAll(hosts.get(host)!, volumes, hosts)
+        whyCannotAttachAll(hosts.get(host)!, volumes, { classes: picture.classes(), nodes: hosts })
       if (refusal !== undefined) refusals.set(node, refusal)
     }
   }

@@ -1,4 +1,5 @@
 /** Creates all the controllers that keelson-kubernetes runs. */
+
 import type { App as ManagedApp } from '@keelson/shared/apps'
 import type { Controller } from '../controllers/index.ts'
 import { APP_POLICIES, createCustomAppController, MANAGED_APPS, managedApp } from './app/index.ts'
@@ -31,6 +32,7 @@ import {
   createPersistentVolumeController,
 } from './persistent-volume/index.ts'
 import { createPodUsageController } from './pod/index.ts'
+import { createVolumeGroupController } from './pod/volume-groups.ts'
 import { pools } from './pool/index.ts'
 import { publishKind } from './published/index.ts'
 import { SECURITY_GROUP_MODULE } from './security-group/index.ts'
@@ -90,6 +92,7 @@ export function createAllControllers(
     createReadinessController(world),
     createVolumeReachController(world),
     createPodUsageController(world),
+    createVolumeGroupController(world),
     createPersistentVolumeController(world),
     comparePersistentVolumes(world),
     createKubeVirtController(world, { VMInstance: createInstanceGuestResolver(world) }),

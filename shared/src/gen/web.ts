@@ -197,7 +197,7 @@ export const deleteStorageClass: Method<{ readonly name?: string; readonly dryRu
   answer: () => DeleteStorageClassResponseShape,
 }
 
-export const createVolume: Method<{ readonly name?: string; readonly spec?: object; readonly labels?: Readonly<Record<string, string>>; readonly dryRun?: boolean; readonly tenant?: string; readonly kubernetes?: object; readonly omitReport?: boolean }, CreateVolumeResponse> = {
+export const createVolume: Method<{ readonly name?: string; readonly spec?: object; readonly labels?: Readonly<Record<string, string>>; readonly dryRun?: boolean; readonly tenant?: string; readonly kubernetes?: object; readonly omitReport?: boolean; readonly preferredNode?: string }, CreateVolumeResponse> = {
   path: '/keelson.v1.VolumeService/CreateVolume',
   answer: () => CreateVolumeResponseShape,
 }

@@ -15,7 +15,7 @@ beforeAll(async () => {
 
   // At this rate, a full sync takes about half a minute.
   await storage.keelson(
-    `class create slow --replicas 2 ${PATIENT} --drbd-option disk.c-max-rate=1M`,
+    `class create slow --replicas 2 --access remote ${PATIENT} --drbd-option disk.c-max-rate=1M`,
   )
 })
 afterAll(() => storage?.[Symbol.asyncDispose]())

@@ -146,8 +146,9 @@ it('says why the volume of a starting VM cannot be attached', () =>
   }))
 
 it('starts a VM on another node if the replica on its own node was removed during a cluster shutdown', () =>
-  runScenario({ drbd: 8 }, async ({ createVm, isWriting, run, state, until }) => {
-    const home = await createVm('web', 2)
+  runScenario({ drbd: 8 }, async (scenario) => {
+    const { isWriting, run, state, until } = scenario
+    const [home = ''] = await createRemoteVm(scenario)
 
     // A shutdown releases the volume, but keeps the VM's placement.
     await run('ShutDownCluster', { force: true })

@@ -28,7 +28,7 @@ export const move = defineVerb({
   flags: {
     to: text('node', 'target node (default: chosen by the scheduler)', { complete: 'node' }),
     allowRestart: toggle('allow a shutdown and restart if live migration is not possible'),
-    withLocalDisks: toggle('copy its single-replica disks to the target first (needs DRBD 9)'),
+    withLocalDisks: toggle('copy its unreplicated disks to the target first (needs DRBD)'),
     diskBandwidth: sizeBytes('limit of those copies in bytes per second, such as 100MiB', 'rate'),
     leaveSnapshots: toggle('accept that some snapshots cannot follow those disks'),
     ...mutationFlags,

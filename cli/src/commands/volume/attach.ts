@@ -29,8 +29,8 @@ export const attach = defineVerb({
   name: 'attach',
   summary: 'attach a replicated volume to a node',
   description:
-    'A volume is attached to one node at a time. A node without a replica attaches as a ' +
-    'diskless client. --shared temporarily allows a second node (dual-primary) for live ' +
+    'A volume is attached to one node at a time. That node needs a replica, unless the class ' +
+    'has remote access. --shared temporarily allows a second node (dual-primary) for live ' +
     'migration. Unreplicated volumes need no attachment.',
   args: { name: argument('name of the volume', 'volume') },
   flags: {

@@ -190,7 +190,12 @@ function attachmentHandlers(current: CurrentTerm): ServiceHandlers<typeof Volume
 function creation({ actor, term }: MutationContext, request: CreateVolumeRequest) {
   const spec = required(volumeSpecCodec).read(request.spec, 'spec')
   const command = createVolumeCommand(term.admission, actor, withDecodedOwner(request), spec)
-  return request.omitReport ? { ...command, isUnreported: true as const } : command
+  const { omitReport, preferredNode } = request
+  return {
+    ...command,
+    ...(omitReport && { isUnreported: true as const }),
+    ...(preferredNode && { preferredNode }),
+  }
 }
 
 /** A dry run begins nothing that could be watched. */

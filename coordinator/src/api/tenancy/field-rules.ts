@@ -81,6 +81,7 @@ const STORAGE: FieldRules = {
   CreateVolumeRequest: { kubernetes },
   CloneVolumeRequest: VOLUME_COPY,
   ListVolumesRequest: { node },
+  CreateVolumeRequest: { preferredNode: ifSet(node) },
   VolumeSpec: { pool: ifSet(pool), nodes: ifSet(node), replicas: replicaCount, image: sourceImage },
   CreateSnapshotGroupRequest: { volumes: own('volume') },
   RestoreSnapshotRequest: VOLUME_COPY,

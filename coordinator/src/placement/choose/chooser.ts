@@ -19,8 +19,8 @@ export interface Chooser {
    * is not checked here: the mask excludes nodes without a fitting cell.
    */
   choose(request: VmRequest): PlacementChoice | null
-  /** The best pools for a volume alone, or null. The seed breaks ties. */
-  chooseVolume(request: VolumeRequest, seed: number): readonly number[] | null
+  /** The best pools for a volume alone, or null, if possible with one on the node row `preferred`. */
+  chooseVolume(request: VolumeRequest, seed: number, preferred?: number): readonly number[] | null
 }
 
 export interface ChooserOptions {
@@ -52,10 +52,14 @@ export function createChooser(
       // The search adds up fixed-point integers ("steps"), so that sums are exact. Scale back.
       return choice && { ...choice, cost: costFromSteps(choice.cost) }
     },
-    chooseVolume(request, seed) {
+    chooseVolume(request, seed, preferred = -1) {
       // The cache takes only VM requests, so make this the only volume of an empty VM.
       const replicaSearch = volumeOnlyCache.get(volumeOnlyRequest(request, seed)).volumes[0]!
       replicaSearch.begin(seed)
+
+      if (preferred >= 0 && replicaSearch.complete([preferred], Infinity) < Infinity) {
+        return poolsFound(replicaSearch)
+      }
 
       // Search for the cheapest replica set, with no required nodes and no cost limit.
       const cost = replicaSearch.complete([], Infinity)

@@ -19,8 +19,11 @@ export function localAccessRules(
   if (demand.volumeLocality === 'Required') return []
 
   const volumes = volumesWithLocalAccess(state, demand.volumes)
-  const following = volumesThatFollow(state, volumes)
-  const ownNode = state.virtualMachines.get(vm)?.status.node
+  const record = state.virtualMachines.get(vm)
+  const ownNode = record?.status.node
+
+  // Only the VM's own list counts. A caller's narrower one is no reason to copy data.
+  const following = volumesThatFollow(state, volumes, (record?.spec ?? demand).rules.nodes)
 
   return volumes.map((volume) => {
     const nodes = replicaNodes(volume)
@@ -31,28 +34,41 @@ export function localAccessRules(
         const node = fleet.nodes[row]!.name
         if (nodes.includes(node)) return null
         if (node === ownNode && isDisklessWriter(volume, node)) return null
-        return following.includes(volume) && mayMoveTo(volume, node) ? null : reason
+        return following.includes(volume) && mayMoveTo(state, volume, node) ? null : reason
       },
     }
   })
 }
 
 /**
- * If no online node has all volumes, the VM goes to the largest one, and healing brings replicas
- * of the others there.
+ * If no node that the VM may use has all volumes, the VM goes to the largest one that it can, and
+ * healing brings replicas of the others there.
  */
-function volumesThatFollow(state: StateView, volumes: readonly Volume[]): readonly Volume[] {
+function volumesThatFollow(
+  state: StateView,
+  volumes: readonly Volume[],
+  allowedNodes: readonly string[],
+): readonly Volume[] {
   const onlineNodesOf = (volume: Volume): string[] =>
     replicaNodes(volume).filter((node) => state.nodes.get(node)?.status.phase === 'Online')
 
-  if (commonNodes(volumes, onlineNodesOf).length > 0) return []
+  const usableNodesOf = (volume: Volume): string[] =>
+    onlineNodesOf(volume).filter((node) => allowedNodes.length === 0 || allowedNodes.includes(node))
+
+  if (commonNodes(volumes, usableNodesOf).length > 0) return []
   if (volumes.some((volume) => onlineNodesOf(volume).length === 0)) return []
-  return volumes.toSorted((a, b) => b.spec.sizeBytes - a.spec.sizeBytes).slice(1)
+
+  const largest = volumes
+    .toSorted((a, b) => b.spec.sizeBytes - a.spec.sizeBytes)
+    .find((volume) => usableNodesOf(volume).length > 0)
+
+  return volumes.filter((volume) => volume !== largest)
 }
 
-function mayMoveTo(volume: Volume, node: string): boolean {
+function mayMoveTo(state: StateView, volume: Volume, node: string): boolean {
   const { excludedNodes, nodes, pinned } = demandOfVolume(volume).rules
-  return !pinned && !excludedNodes.includes(node) && (nodes.length === 0 || nodes.includes(node))
+  if (pinned || state.nodeIndex.poolsOn(node).size === 0) return false
+  return !excludedNodes.includes(node) && (nodes.length === 0 || nodes.includes(node))
 }
 
 /**

@@ -342,7 +342,8 @@ describe('VM placement', () => {
   it('puts a VM on the same node as its new single-replica volume, preferring a node that holds its existing volume', () => {
     const scene = twoNodes()
     scene.node('n3', 'c')
-    scene.volume('db', 1, ['n2', 'n3'])
+    scene.storageClass('remote', { access: 'Remote' })
+    scene.volume('db', 1, ['n2', 'n3'], { storageClass: 'remote' })
 
     const newVolumes = [volumeDemand()]
     const near = place(scene, vmDemand({ volumes: ['db'], newVolumes }))

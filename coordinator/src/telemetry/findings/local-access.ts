@@ -57,6 +57,8 @@ function disklessWriters(state: StateView, volume: Volume): FindingCase[] {
 function lackingReplica(state: StateView, volume: Volume): FindingCase[] {
   const { name } = volume.meta
   const companions = companionsOf(state, volume)
+  if ([volume, ...companions].some(({ status }) => status.move)) return []
+
   const own = replicaNodes(volume)
   const shared = commonNodes([volume, ...companions])
   const toNode = companions.flatMap(replicaNodes).find((node) => !own.includes(node))

@@ -195,7 +195,8 @@ export const SCENARIOS: Readonly<Record<OperationKind, readonly [Scenario, ...Sc
     },
   ],
   VolumeMigration: [
-    { start: [migrateTo('b', 'd')] },
+    { start: [migrateTo('a', 'd')] },
+    { variant: 'staged', start: [migrateTo('c', 'd')] },
     { variant: 'live', prepare: VM, start: [migrateTo('a', 'd')] },
     { layout: 'unreplicated', prepare: VM, start: [migrateTo('a', 'b', 'c')] },
   ],
@@ -224,6 +225,7 @@ export const SCENARIOS: Readonly<Record<OperationKind, readonly [Scenario, ...Sc
   ],
   VirtualMachineMove: [
     { prepare: VM, start: ['vm move web --to b'] },
+    { variant: 'with a replica', prepare: VM, start: ['vm move web --to d'] },
     {
       layout: 'unreplicated',
       prepare: VM,
@@ -343,3 +345,12 @@ export async function prepareCluster({
 
   return cluster
 }
+
+/** Steps that give the volume "v" a class with remote access, without moving it. */
+export const REMOTE_ACCESS = [
+  'class create remote --replicas 2 --access Remote',
+  ({ run, state }: ModelCluster) => {
+    const { replicas } = state.volumes.get('v')!.spec
+    run('MigrateVolume', 'v', { volume: 'v', storageClass: 'remote', replicas })
+  },
+] as const

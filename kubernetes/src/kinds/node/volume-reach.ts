@@ -1,10 +1,5 @@
 /** Labels Kubernetes nodes with the replicated volumes that they can attach. */
-import {
-  canBeClient,
-  REACH_PREFIX,
-  reachLabelsOfNode,
-  refusesClients,
-} from '../../cluster/index.ts'
+import { REACH_PREFIX, reachFactsOf, reachLabelsOfNode } from '../../cluster/index.ts'
 import type { Controller } from '../../controllers/index.ts'
 import type { ControllerContext } from '../context.ts'
 import { NODES, watchNodeMapping } from './node-mapping.ts'
@@ -14,42 +9,46 @@ export function createVolumeReachController(world: ControllerContext): Controlle
   const { api, cluster } = world
   const nodes = watchNodeMapping(world)
 
-  /** Keelson nodes with DRBD 8.4. */
-  const oldPeers = new Set<string>()
+  /** By volume or node, what the labels depend on. Most changes are only of its status. */
+  const seen = new Map<string, string>()
 
-  /** Kubernetes nodes whose labels depend on their replicas. */
-  const limited = new Set<string>()
   return {
     name: 'volume-reach',
     follow(look) {
-      cluster.nodes.onChange((name) => {
-        const hadOldPeers = oldPeers.size > 0
-        if (refusesClients(cluster.nodes.all().get(name))) oldPeers.add(name)
-        else oldPeers.delete(name)
+      const lookAtAll = (): void => {
+        for (const node of nodes.all().keys()) look(node)
+      }
 
-        const hasOldPeers = oldPeers.size > 0
-        if (hadOldPeers !== hasOldPeers) {
-          for (const node of nodes.all().keys()) look(node)
-        }
+      function lookIfChanged(key: string, facts: unknown): void {
+        const summary = JSON.stringify(facts)
+        if (summary === seen.get(key)) return
+
+        if (facts === undefined) seen.delete(key)
+        else seen.set(key, summary)
+
+        lookAtAll()
+      }
+
+      cluster.nodes.onChange((name) => {
+        lookIfChanged(`node/${name}`, cluster.nodes.all().get(name)?.status?.replication?.quorum)
       })
-      cluster.volumes.onChange(() => {
-        for (const node of limited) look(node)
+      cluster.volumes.onChange((name) => {
+        lookIfChanged(`volume/${name}`, reachFactsOf(cluster.volumes.all().get(name)))
       })
+      cluster.storageClasses.onChange(lookAtAll)
       nodes.follow(look)
     },
     async reconcile(name) {
       await nodes.listed
-      limited.delete(name)
 
       const node = nodes.all().get(name)
       if (!node || node.metadata.deletionTimestamp) return undefined
 
       const host = cluster.nodes.all().get(nodes.hostOf(name))
-      const hasOldPeers = oldPeers.size > 0
-      if (hasOldPeers || !canBeClient(host)) limited.add(name)
+      const facts = { classes: cluster.storageClasses.all(), nodes: cluster.nodes.all() }
 
       const volumes = cluster.volumes.all().values()
-      const wanted = new Set(reachLabelsOfNode(host, volumes, cluster.nodes.all(), hasOldPeers))
+      const wanted = new Set(reachLabelsOfNode(host, volumes, facts))
       const present = new Set(
         Object.keys(node.metadata.labels ?? {}).filter((key) => key.startsWith(REACH_PREFIX)),
       )

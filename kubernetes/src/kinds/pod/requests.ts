@@ -1,6 +1,8 @@
 /** Computes the resource requests of pods as kube-scheduler does. */
+
 import { type KubeObject, quantityOrZero } from '../../api-server/index.ts'
 import { vmOfPod } from '../../cluster/index.ts'
+import type { Pod } from '../persistent-volume/index.ts'
 
 /** The requests of a pod, or of all pods on a node. */
 export interface PodRequests {
@@ -14,6 +16,8 @@ export interface PlacedPod extends KubeObject {
   /** The Keelson name of the pod's VM; undefined if it runs none. */
   readonly machine: string | undefined
   readonly use: PodRequests
+  /** Its claims' entries in `spec.volumes`, if it has several and has not ended. */
+  readonly claims?: Pod['spec']['volumes']
 }
 
 interface Container {
@@ -26,6 +30,7 @@ type Requests = Readonly<Record<string, string>>
 export interface FullPod extends KubeObject {
   readonly spec: {
     readonly nodeName?: string
+    readonly volumes?: Pod['spec']['volumes']
     readonly containers: readonly Container[]
     readonly initContainers?: readonly Container[]
     readonly overhead?: Requests
@@ -38,7 +43,13 @@ export interface FullPod extends KubeObject {
 export function placedPod({ metadata, spec, status }: FullPod): PlacedPod {
   const { name, namespace, resourceVersion } = metadata
   const isOver = ['Failed', 'Succeeded'].includes(status?.phase ?? '')
+  const claims = spec.volumes?.flatMap(({ ephemeral, name: volume, persistentVolumeClaim }) => {
+    if (ephemeral) return { name: volume, ephemeral: {} }
+    return persistentVolumeClaim ? { name: volume, persistentVolumeClaim } : []
+  })
+
   return {
+    ...(claims && claims.length > 1 && !isOver && { claims }),
     metadata: {
       name,
       ...(namespace && { namespace }),

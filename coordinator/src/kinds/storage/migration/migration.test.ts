@@ -1,8 +1,14 @@
 /** Storage migrations on a model cluster. `node-loss.test.ts` injects faults into them. */
+
 import { contentUidOf, EXPENDABLE_LABEL, storageNameOf } from '@keelson/shared/model'
 import { describe, expect, it } from 'vitest'
 import { deriveDesiredState } from '../../../nodes/dispatch/index.ts'
-import { type ModelCluster, prepareCluster } from '../../../testing/operations/index.ts'
+import {
+  type ModelCluster,
+  prepareCluster,
+  REMOTE_ACCESS,
+  runSteps,
+} from '../../../testing/operations/index.ts'
 
 const VM = 'vm create web --volumes v'
 const SNAPSHOT = 'snapshot create s --volume v'
@@ -153,6 +159,8 @@ describe('a storage migration', () => {
 
   it('warns of the snapshots that stay behind if the old node fails after the switch', async () => {
     const cluster = await unreplicated(SNAPSHOT)
+    await runSteps(cluster, REMOTE_ACCESS)
+
     const { operation } = cluster.run('MigrateVolume', 'v', { volume: 'v', nodes: ['b'] })
     runUntil(cluster, 'Cleaning')
     await cluster.script('node offline a')

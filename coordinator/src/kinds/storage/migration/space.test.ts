@@ -28,8 +28,10 @@ async function prepare(target: string, freeGib: number, vms = VMS): Promise<Mode
     prepare: [
       'volume delete v',
       ...others.map((node) => `node cordon ${node}`),
-      'volume create x --size 30GiB',
-      'volume create y --size 30GiB',
+      // The full source pool has no space for a staging replica.
+      'class create remote --access Remote',
+      'volume create x --size 30GiB --class remote',
+      'volume create y --size 30GiB --class remote',
       ...others.map((node) => `node uncordon ${node}`),
       'pool a q LVM_THIN 100GiB',
       ...vms,
@@ -80,6 +82,18 @@ describe.each([
     settle()
     expect(state.nodeIndex.candidate('b/p')).toMatchObject({ incomingBytes: 0, replicaCount: 1 })
   })
+})
+
+it('with local access, a copy to another node also needs space on the node that writes it', async () => {
+  const cluster = await prepare('b/p', 20, ['class update remote'])
+  const request = { volume: 'x', nodes: ['b'] }
+
+  const refusal = cluster.attempt('MigrateVolume', request)
+  expect(refusal?.message).toContain('does not fit in pool a/p')
+  expect(refusal?.details.join()).toContain('unless the class has --access remote')
+
+  setPool(cluster, 'a/p', { freeBytes: 20 * GIB })
+  expect(cluster.attempt('MigrateVolume', request)).toBeUndefined()
 })
 
 it.each([[VMS], [[]]])(

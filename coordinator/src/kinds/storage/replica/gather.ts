@@ -142,7 +142,10 @@ function nodeAwaiting(state: StateView, volume: Volume): string | undefined {
     if (phase === 'Running' || spec.rules.pinned || spec.evictionPolicy === 'Block') return true
 
     const common = commonNodes([volume, ...companionsOf(state, volume)])
-    return !common.some((other) => isOnline(state, other))
+    const { nodes: allowed } = spec.rules
+    return !common.some(
+      (other) => isOnline(state, other) && (allowed.length === 0 || allowed.includes(other)),
+    )
   }
 
   return vmsOf(state, volume).find(isWaiting)?.status.node

@@ -243,9 +243,9 @@ export function moveToSyncedReplica(
   route: Pick<ReplicaMove, 'followsVm' | 'fromNode' | 'toNode'>,
 ): string | undefined {
   const { state } = draft
-  const snapshots = snapshotsToTransfer(state, volume, route.fromNode)
   let delivery: SnapshotDelivery | undefined
   const refusal = refusalOf(() => {
+    const snapshots = snapshotsToTransfer(state, volume, route.fromNode)
     delivery = planSnapshotDelivery(state, volume, snapshots, route)
   })
 

@@ -7,6 +7,7 @@ import {
   loadCluster,
   type ModelCluster,
   prepareCluster,
+  REMOTE_ACCESS,
 } from '../../../testing/operations/index.ts'
 import {
   desiredOn,
@@ -119,7 +120,7 @@ it.each([
 )
 
 it('if the primary goes offline during a replica move, the volume can be attached on a node that has no replica', async () => {
-  const cluster = await prepareCluster({ prepare: [...COPIED, 'node offline a'] })
+  const cluster = await prepareCluster({ prepare: [...REMOTE_ACCESS, ...COPIED, 'node offline a'] })
   await cluster.script('volume attach v --node e')
   cluster.wait(61)
   expect(cluster.state.volumes.get('v')!.status).toMatchObject({
@@ -257,7 +258,10 @@ it('names the cause and a remedy if a sole copy or its peer cannot move', async 
 })
 
 it('refuses to attach a volume on the source node of a move until the move has deleted the snapshots there', async () => {
-  const cluster = await prepareCluster({ prepare: ['snapshot create s --volume v'] })
+  const cluster = await prepareCluster({
+    prepare: [...REMOTE_ACCESS, 'snapshot create s --volume v'],
+  })
+
   await cluster.script('volume move v --from a --to d')
 
   const status = () => cluster.state.volumes.get('v')!.status

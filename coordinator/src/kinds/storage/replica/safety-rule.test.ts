@@ -1,6 +1,11 @@
 /** Tests the statements of docs/explanation/replica-safety.md through commands and reports. */
 import { describe, expect, it } from 'vitest'
-import { type ModelCluster, prepareCluster } from '../../../testing/operations/index.ts'
+import {
+  type ModelCluster,
+  prepareCluster,
+  REMOTE_ACCESS,
+  type ScenarioStep,
+} from '../../../testing/operations/index.ts'
 import {
   delayedReport,
   desiredOn,
@@ -16,7 +21,7 @@ import { helloOf } from '../../../testing/report.ts'
 const ATTACH = 'volume attach v --node a'
 
 /** A settled volume with a replica on each of the first `count` nodes. */
-function withReplicas(count: number, ...prepare: string[]): Promise<ModelCluster> {
+function withReplicas(count: number, ...prepare: ScenarioStep[]): Promise<ModelCluster> {
   const adds = [...'cde'.slice(0, count - 2)].map((node) => `replica add v --node ${node}`)
   return prepareCluster({ prepare: [...adds, ...prepare] })
 }
@@ -463,7 +468,8 @@ describe('deleting a lost node', () => {
 })
 
 describe('a writer without a replica', () => {
-  const remoteOnF = (count: number) => withReplicas(count, 'volume attach v --node f')
+  const remoteOnF = (count: number) =>
+    withReplicas(count, ...REMOTE_ACCESS, 'volume attach v --node f')
 
   it('is on record while it writes, and its client is deleted afterwards', async () => {
     const cluster = await remoteOnF(2)

@@ -26,6 +26,8 @@ declare module '../../common/command.ts' {
       readonly spec: VolumeSpec
       /** The caller does not need a placement report. */
       readonly isUnreported?: true
+      /** Gets one of the replicas if it can. */
+      readonly preferredNode?: string
     } & ResourceOrigin
     readonly ResizeVolume: { readonly name: string; readonly sizeBytes: number }
     readonly AttachVolume: {

@@ -43,7 +43,10 @@ export function decideCreateVolume(state: StateView, command: CommandOf<'CreateV
   // Choose a node and pool for each replica.
   const demand = demandOfVolume({ meta, spec })
   const explain = command.dryRun === true
-  const { places, buildReport } = findVolumePlaces(state, meta, demand, { explain })
+  const { places, buildReport } = findVolumePlaces(state, meta, demand, {
+    explain,
+    preferredNode: command.preferredNode,
+  })
   if (places.length === 0) throw notPlaceable(buildReport())
 
   const draft = createDraft(state, stamp)

@@ -56,5 +56,5 @@ export function mayLeaveFailedDiskLive(state: StateView, vm: VirtualMachine): bo
     )
     .sort((a, b) => (b.finishedAt ?? 0) - (a.finishedAt ?? 0))
 
-  return volumes.every(canShare) && lastMigration?.phase !== 'Failed'
+  return volumes.every(canShare) && (lastMigration?.phase ?? 'Succeeded') === 'Succeeded'
 }

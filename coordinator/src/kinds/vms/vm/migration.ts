@@ -239,6 +239,9 @@ function moveToBestNode(
   // A running guest must not leave for a node on which it could not attach its volumes.
   const lacksReplica = (volume: Volume): boolean => !replicaNodes(volume).includes(placement.node)
   if (isRunning && followingVolumes(state, vm).some(lacksReplica)) {
+    const problem = allowRestart ? undefined : unfit.get(toNode)
+    if (problem !== undefined) refuseLiveMigration(name, ` to ${toNode}: ${problem}`)
+
     const canFollow = !request.movesNoReplicas && !whyDisksCannotFollow(state, vm)
     if (canFollow) return migrateWithDisks(draft, vm, { ...request, withLocalDisks: false })
     if (placement.node !== '') refuseVm(name, `has a volume without a replica on ${placement.node}`)

@@ -1223,7 +1223,7 @@ export interface MoveVirtualMachineRequest {
   expectedUid?:
     | string
     | undefined;
-  /** Copy the single-replica disks of a running libvirt VM to the target first. Needs DRBD 9. */
+  /** Copy the single-replica disks of a running libvirt VM to the target first. Needs DRBD. */
   withLocalDisks?:
     | boolean
     | undefined;

@@ -718,7 +718,11 @@ export interface CreateVolumeRequest {
    * Omits the placement report unless it has warnings, which saves about a tenth of the work.
    * Failures always include it.
    */
-  omitReport?: boolean | undefined;
+  omitReport?:
+    | boolean
+    | undefined;
+  /** Node that gets one of the replicas if it can, such as that of the pod that needs the volume. */
+  preferredNode?: string | undefined;
 }
 
 export interface CreateVolumeRequest_LabelsEntry {
@@ -4478,6 +4482,7 @@ function createBaseCreateVolumeRequest(): CreateVolumeRequest {
     tenant: "",
     kubernetes: undefined,
     omitReport: undefined,
+    preferredNode: undefined,
   };
 }
 
@@ -4503,6 +4508,9 @@ export const CreateVolumeRequest: MessageFns<CreateVolumeRequest> = {
     }
     if (message.omitReport !== undefined) {
       writer.uint32(56).bool(message.omitReport);
+    }
+    if (message.preferredNode !== undefined) {
+      writer.uint32(66).string(message.preferredNode);
     }
     return writer;
   },
@@ -4579,6 +4587,14 @@ export const CreateVolumeRequest: MessageFns<CreateVolumeRequest> = {
             message.omitReport = reader.bool();
             continue;
           }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.preferredNode = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4621,6 +4637,11 @@ export const CreateVolumeRequest: MessageFns<CreateVolumeRequest> = {
         : isSet(object.omit_report)
         ? globalThis.Boolean(object.omit_report)
         : undefined,
+      preferredNode: isSet(object.preferredNode)
+        ? globalThis.String(object.preferredNode)
+        : isSet(object.preferred_node)
+        ? globalThis.String(object.preferred_node)
+        : undefined,
     };
   },
 
@@ -4653,6 +4674,9 @@ export const CreateVolumeRequest: MessageFns<CreateVolumeRequest> = {
     if (message.omitReport !== undefined) {
       obj.omitReport = message.omitReport;
     }
+    if (message.preferredNode !== undefined) {
+      obj.preferredNode = message.preferredNode;
+    }
     return obj;
   },
 
@@ -4680,6 +4704,7 @@ export const CreateVolumeRequest: MessageFns<CreateVolumeRequest> = {
       ? KubernetesObject.fromPartial(object.kubernetes)
       : undefined;
     message.omitReport = object.omitReport ?? undefined;
+    message.preferredNode = object.preferredNode ?? undefined;
     return message;
   },
 };
@@ -7562,7 +7587,7 @@ export const VolumeServiceService = {
     responseDeserialize: (value: Buffer): DeleteVolumeResponse => DeleteVolumeResponse.decode(value),
   },
   /**
-   * Attaches a volume to a node, as a diskless client if the node has no replica.
+   * Attaches a volume to a node, which needs a replica unless the class has remote access.
    * FAILED_PRECONDITION while another node uses it, or if the data there may be outdated.
    */
   attachVolume: {
@@ -7701,7 +7726,7 @@ export interface VolumeServiceServer extends UntypedServiceImplementation {
   /** Deletes a volume and its data; FAILED_PRECONDITION while it has snapshots. */
   deleteVolume: handleUnaryCall<DeleteVolumeRequest, DeleteVolumeResponse>;
   /**
-   * Attaches a volume to a node, as a diskless client if the node has no replica.
+   * Attaches a volume to a node, which needs a replica unless the class has remote access.
    * FAILED_PRECONDITION while another node uses it, or if the data there may be outdated.
    */
   attachVolume: handleUnaryCall<AttachVolumeRequest, AttachVolumeResponse>;
@@ -7880,7 +7905,7 @@ export interface VolumeServiceClient extends Client {
     callback: (error: ServiceError | null, response: DeleteVolumeResponse) => void,
   ): ClientUnaryCall;
   /**
-   * Attaches a volume to a node, as a diskless client if the node has no replica.
+   * Attaches a volume to a node, which needs a replica unless the class has remote access.
    * FAILED_PRECONDITION while another node uses it, or if the data there may be outdated.
    */
   attachVolume(

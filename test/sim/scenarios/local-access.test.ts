@@ -1,0 +1,259 @@
+/** Under local access, replicas go where writers need them, and no node writes without one. */
+import { updateVirtualMachineCommand } from '@keelson/coordinator/kinds'
+import { VOLUME_GROUP_LABEL } from '@keelson/shared/model'
+import { describe, expect, it } from 'vitest'
+import { localAccessFindings } from '../../../coordinator/src/telemetry/findings/local-access.ts'
+import { ACTOR } from '../admin.ts'
+import { REMOTE_CLASS } from '../local-access.ts'
+import { runScenario, type Scenario } from '../scenario.ts'
+import {
+  ATTACH,
+  completeDisks,
+  createRemoteVm,
+  expectRepaired,
+  kernelOf,
+  migrateVm,
+  nodesOf,
+  statusOf,
+} from './steps.ts'
+
+const TWO_DISKS = { hasDataDisk: true }
+
+/** The nodes that have a disk of the volume with every write. */
+const disksOf = (scenario: Scenario, volume: string): string[] =>
+  completeDisks(scenario, volume).sort()
+
+function findingsOf({ state }: Scenario): string[] {
+  return localAccessFindings(state()).flatMap(({ cases, reason }) =>
+    cases.map(({ message }) => `${reason}: ${message}`),
+  )
+}
+
+async function untilIdle({ state, until, wait }: Scenario): Promise<void> {
+  // Healing looks every ten seconds.
+  do {
+    await until(() => state().runningOperations().length === 0)
+    await wait(15_000)
+  } while (state().runningOperations().length > 0)
+}
+
+function expectTogether(scenario: Scenario): void {
+  expect(disksOf(scenario, 'web-data')).toEqual(disksOf(scenario, 'web-root'))
+  expect(disksOf(scenario, 'web-root')).toContain(scenario.guestsOf('web')[0])
+  expect(scenario.isWriting('web')).toBe(true)
+}
+
+async function addDisk({ admin, complete, state }: Scenario, volume: string) {
+  const { meta, spec } = state().virtualMachines.get('web')!
+  const disk = { ...spec.disks[0]!, name: volume, source: { type: 'Volume', volume } as const }
+  const update = {
+    name: 'web',
+    setLabels: {},
+    removeLabels: [],
+    expectedResourceVersion: meta.resourceVersion,
+  }
+
+  const changed = { ...update, spec: { ...spec, disks: [...spec.disks, disk] } }
+  return complete(
+    admin.sendCommand((admission) => updateVirtualMachineCommand(admission, ACTOR, changed)),
+  )
+}
+
+it('refuses an attach without a replica, also by force or for a live migration', () =>
+  runScenario({}, async (scenario) => {
+    await scenario.createVolume('v', { replicas: 2 })
+
+    const [first = '', , node = ''] = nodesOf(scenario)
+    const refusals = [await scenario.attempt('AttachVolume', { ...ATTACH, node, force: true })]
+    await scenario.run('AttachVolume', { ...ATTACH, node: first })
+    await scenario.wait(5_000)
+    refusals.push(await scenario.attempt('AttachVolume', { ...ATTACH, node, sharedMs: 60_000 }))
+
+    for (const refusal of refusals) expect(refusal?.message).toContain('allows only local access')
+    expect(kernelOf(scenario, node)).toBeUndefined()
+  }))
+
+describe.each([8, 9] as const)('on DRBD %i', (drbd) => {
+  it('moves the replicas of both disks before a live migration to a node without them', () =>
+    runScenario({ drbd, nodes: 5 }, async (scenario) => {
+      const home = await scenario.createVm('web', 2, [], TWO_DISKS)
+      const target = nodesOf(scenario, 'web-root')[2]!
+      await untilIdle(scenario)
+
+      await migrateVm(scenario, target)
+
+      expectTogether(scenario)
+      expect(disksOf(scenario, 'web-root')).toEqual([home, target].sort())
+    }))
+
+  it('takes unreplicated disks along, and then again by DRBD', () =>
+    runScenario({ drbd }, async (scenario) => {
+      const home = await scenario.createVm('web', 1, [], TWO_DISKS)
+      const toNode = nodesOf(scenario, 'web-root')[1]!
+
+      await scenario.run('MoveVirtualMachine', { name: 'web', toNode, withLocalDisks: true })
+      await untilIdle(scenario)
+      expectTogether(scenario)
+      expect(disksOf(scenario, 'web-root')).toEqual([toNode])
+
+      await migrateVm(scenario, home)
+      expectTogether(scenario)
+      expect(disksOf(scenario, 'web-root')).toEqual([home])
+    }))
+
+  it('heals both disks of a VM to one node, so that it survives a second failure', () =>
+    runScenario({ drbd, nodes: 6 }, async (scenario) => {
+      const { faults, guestsOf, isWriting, run, until } = scenario
+      await scenario.createVm('web', 2, [], TWO_DISKS)
+      await untilIdle(scenario)
+
+      for (let failure = 0; failure < 2; failure++) {
+        const node = guestsOf('web')[0]!
+        faults.powerOff(node)
+        await until(() => scenario.state().nodes.get(node)?.status.phase === 'Offline')
+        await run('ConfirmNodeOff', { node, why: 'test' })
+        await until(() => isWriting('web'))
+        await scenario.wait(30_000)
+        await untilIdle(scenario)
+        expectTogether(scenario)
+        expect(disksOf(scenario, 'web-root')).toHaveLength(2)
+      }
+    }))
+})
+
+it('takes the copies back if a migration with local disks is cancelled', () =>
+  runScenario({}, async (scenario) => {
+    const { run, state, until } = scenario
+    const home = await scenario.createVm('web', 1, [], TWO_DISKS)
+
+    await run('MoveVirtualMachine', { name: 'web', toNode: '', withLocalDisks: true })
+    await until(() => statusOf(scenario, 'web-root').move)
+
+    const { meta } = state().runningOperation('VirtualMachineMove', 'vm/web')!
+    await run('CancelOperation', { name: meta.name })
+    await untilIdle(scenario)
+
+    expectTogether(scenario)
+    expect(disksOf(scenario, 'web-root')).toEqual([home])
+  }))
+
+it('copies an unused volume to other nodes through a staging replica', () =>
+  runScenario({ nodes: 4 }, async (scenario) => {
+    await scenario.createVolume('v', { replicas: 2, nodes: ['n1', 'n2'] })
+    await scenario.run('AttachVolume', { ...ATTACH, node: 'n1' })
+    await scenario.wait(5_000)
+    await scenario.run('DetachVolume', { volume: 'v', node: '' })
+    await scenario.wait(5_000)
+
+    await scenario.run('MigrateVolume', { volume: 'v', nodes: ['n3', 'n4'] })
+    await untilIdle(scenario)
+
+    expect(disksOf(scenario, 'v')).toEqual(['n3', 'n4'])
+    await expectRepaired(scenario)
+  }))
+
+it.each([
+  ['maintenance', { maintenanceSeconds: 0 }, true],
+  ['a drain', {}, false],
+])('moves a replica for %s if the other one is on a cordoned node', (_, mode, keepsReplica) =>
+  runScenario({ nodes: 4 }, async (scenario) => {
+    const home = await scenario.createVm('web', 2, [], TWO_DISKS)
+    await untilIdle(scenario)
+
+    const peer = disksOf(scenario, 'web-root').find((node) => node !== home)!
+    for (const node of [peer, home]) {
+      const options = node === peer ? { maintenanceSeconds: 0 } : mode
+      await scenario.run('DrainNode', { node, concurrency: 0, ...options })
+    }
+
+    await untilIdle(scenario)
+
+    expectTogether(scenario)
+    expect(scenario.guestsOf('web')).not.toContain(home)
+    expect(disksOf(scenario, 'web-root').includes(home)).toBe(keepsReplica)
+    expect(
+      [...scenario.state().operations.values()].filter(({ phase }) => phase !== 'Succeeded'),
+    ).toEqual([])
+  }),
+)
+
+it('lets the other disk follow a replica that an administrator has moved', () =>
+  runScenario({ nodes: 4 }, async (scenario) => {
+    const home = await scenario.createVm('web', 2, [], TWO_DISKS)
+    await untilIdle(scenario)
+
+    const [fromNode = '', toNode = ''] = nodesOf(scenario, 'web-data').filter((one) => one !== home)
+    await scenario.run('UpdateReplicationSettings', { settings: { heal: false } })
+    await scenario.run('MoveReplica', { volume: 'web-data', fromNode, toNode, toPool: '' })
+    await untilIdle(scenario)
+    expect(findingsOf(scenario).join()).toContain(
+      `migrate web-root --node ${fromNode} --to ${toNode}`,
+    )
+
+    await scenario.run('UpdateReplicationSettings', { settings: { heal: true } })
+    await untilIdle(scenario)
+
+    expectTogether(scenario)
+    expect([disksOf(scenario, 'web-root'), findingsOf(scenario)]).toEqual([
+      [home, toNode].sort(),
+      [],
+    ])
+  }))
+
+it('brings the replicas of a hotplugged volume to the VM and its other disk', () =>
+  runScenario({ nodes: 4 }, async (scenario) => {
+    await scenario.createVolume('web-data', { replicas: 2 })
+    await scenario.createVm('web', 2, nodesOf(scenario, 'web-data').slice(2))
+    await untilIdle(scenario)
+
+    expect(await addDisk(scenario, 'web-data')).toBeUndefined()
+    await untilIdle(scenario)
+
+    expectTogether(scenario)
+    expect(statusOf(scenario, 'web-data').writers).toMatchObject([{ stage: 'Attached' }])
+  }))
+
+it("refuses to hotplug a volume that cannot get a replica on the VM's node", () =>
+  runScenario({ nodes: 4 }, async (scenario) => {
+    await scenario.createVm('web', 2, ['n1', 'n2'])
+    await scenario.createVolume('v', { replicas: 2, nodes: ['n3', 'n4'] })
+
+    expect((await addDisk(scenario, 'v'))?.message).toContain('only n3, n4 may be used')
+  }))
+
+it('brings the volumes of a group onto common nodes', () =>
+  runScenario({ nodes: 4 }, async (scenario) => {
+    for (const name of ['a', 'b']) await scenario.createVolume(name, { replicas: 2 })
+    expect(disksOf(scenario, 'a')).not.toEqual(disksOf(scenario, 'b'))
+
+    const change = { setLabels: { [VOLUME_GROUP_LABEL]: 'app' }, removeLabels: [] }
+    for (const name of ['a', 'b']) {
+      await scenario.run('UpdateLabels', {
+        kind: 'volume',
+        name,
+        ...change,
+        expectedResourceVersion: 0,
+      })
+    }
+
+    await untilIdle(scenario)
+    expect(disksOf(scenario, 'a')).toEqual(disksOf(scenario, 'b'))
+  }))
+
+it('keeps a diskless writer running under local access, and names the move that ends that', () =>
+  runScenario({}, async (scenario) => {
+    const [, , node = ''] = await createRemoteVm(scenario)
+    await migrateVm(scenario, node)
+
+    const { access: _, ...spec } = scenario.state().classes.get(REMOTE_CLASS)!.spec
+    await scenario.run('UpdateClass', { name: REMOTE_CLASS, spec, expectedResourceVersion: 0 })
+    await scenario.wait(60_000)
+    expect([scenario.guestsOf('web'), scenario.isWriting('web')]).toEqual([[node], true])
+
+    const refusal = await scenario.attempt('AddReplica', { volume: 'web-root', node, pool: '' })
+    expect(refusal?.message).toContain('can get a replica once it has detached')
+
+    const [, toNode = ''] = /keelson vm migrate web --to (\S+)/.exec(findingsOf(scenario).join())!
+    await migrateVm(scenario, toNode)
+    expect([kernelOf(scenario, toNode)?.disk, findingsOf(scenario)]).toEqual(['UpToDate', []])
+  }))
