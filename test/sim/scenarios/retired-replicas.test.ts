@@ -92,7 +92,8 @@ it('keeps a detaching writer of DRBD 8.4 frozen if its only peer is deleted befo
     await run('DetachVolume', { volume: 'v', node: '' })
     await expectNoWrites(scenario, 15_000)
 
-    // The simulation fails if that write is acknowledged before a sole copy is recorded.
+    // The grant needs a report. The simulation fails if that write is acknowledged before it.
+    faults.delayReports(writer, 3_000)
     await run('ConfirmNodeOff', { node: dead, why: 'destroyed' })
     await run('LoseNode', { node: dead, acceptDataLoss: true })
     await until(() => !statusOf(scenario).writers)
