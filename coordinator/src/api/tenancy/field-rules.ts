@@ -78,10 +78,10 @@ const DECLARED: FieldRules = mergeFields(
 )
 
 const STORAGE: FieldRules = {
-  CreateVolumeRequest: { kubernetes },
+  CreateVolumeRequest: { kubernetes, preferredNode: ifSet(node) },
   CloneVolumeRequest: VOLUME_COPY,
   ListVolumesRequest: { node },
-  CreateVolumeRequest: { preferredNode: ifSet(node) },
+
   VolumeSpec: { pool: ifSet(pool), nodes: ifSet(node), replicas: replicaCount, image: sourceImage },
   CreateSnapshotGroupRequest: { volumes: own('volume') },
   RestoreSnapshotRequest: VOLUME_COPY,
