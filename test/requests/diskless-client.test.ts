@@ -1,7 +1,7 @@
-/** A node that runs a VM without a replica can still get one. */
+/** With remote access, a node that runs a VM without a replica can still get one. */
 import { expect, it } from 'vitest'
 import { startCluster } from './cluster.ts'
-import { vm } from './examples.ts'
+import { REMOTE_CLASS, vm } from './examples.ts'
 
 it.each(['DrainNode', 'AddReplica'])('%s gives a diskless client a replica', async (method) => {
   await using cluster = await startCluster()
@@ -9,7 +9,11 @@ it.each(['DrainNode', 'AddReplica'])('%s gives a diskless client a replica', asy
   const roleOn = (node: string): string | undefined =>
     state.volumes.get('data')!.status.replicas.find((one) => one.node === node)?.role
 
-  await call('CreateVolume', { name: 'data', spec: { sizeBytes: 2 ** 20, replicas: 3 } })
+  await call('CreateStorageClass', REMOTE_CLASS)
+  await call('CreateVolume', {
+    name: 'data',
+    spec: { sizeBytes: 2 ** 20, replicas: 3, storageClass: 'remote' },
+  })
 
   const client = state.nodes.sortedIds().find((node) => !roleOn(node))!
   const holder = state.nodes.sortedIds().find(roleOn)!

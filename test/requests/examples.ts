@@ -37,3 +37,9 @@ export function patchSpec(records: Records, key: string, fields: object): Record
   Object.assign(stored.r.spec, fields)
   return records.set(key, JSON.stringify(stored))
 }
+
+/** The request for a class whose volumes can be used on nodes without a replica. */
+export const REMOTE_CLASS = {
+  name: 'remote',
+  spec: { replicas: 2, access: 'VOLUME_ACCESS_REMOTE' },
+}

@@ -17,3 +17,10 @@ export const NEW_IN_SCHEMA_26: NewFeatures = {
   network: ({ speakerAddresses }) => speakerAddresses && 'address of a BGP speaker',
   volume: ({ status }) => (isSnapshotRepair(status.move) ? 'repair of snapshot copies' : undefined),
 }
+
+/** Features that need schema version 27. Earlier coordinators would leave their replicas behind. */
+export const NEW_IN_SCHEMA_27: NewFeatures = {
+  virtualMachine: ({ diskMoves }) => diskMoves?.sources && 'migration that takes disks along',
+  volume: ({ status: { migration, move } }) =>
+    migration?.isStaged || move?.followsVm ? 'staging replica' : undefined,
+}

@@ -15,7 +15,7 @@ import {
   type StoredSchemaVersions,
   type Write,
 } from './records.ts'
-import { NEW_IN_SCHEMA_26, type NewFeatures } from './schema-features.ts'
+import { NEW_IN_SCHEMA_26, NEW_IN_SCHEMA_27, type NewFeatures } from './schema-features.ts'
 import { withQuorumHistory, withSoleCopies } from './schema-sole-copies.ts'
 import { createSectionParser } from './shared-facts.ts'
 
@@ -202,7 +202,14 @@ const CHANGES_BY_VERSION: Readonly<Record<number, SchemaChange>> = {
   },
   25: { adds: ['networkSecret'] },
   26: additive(NEW_IN_SCHEMA_26, []),
-  27: { kinds: ['volume'], upgrade: withSoleCopies, downgrade: withQuorumHistory },
+  27: {
+    kinds: ['virtualMachine', 'volume'],
+    upgrade: (value, kind) => (kind === 'volume' ? withSoleCopies(value) : value),
+    downgrade(value, kind) {
+      additive(NEW_IN_SCHEMA_27, []).downgrade(value, kind)
+      return kind === 'volume' ? withQuorumHistory(value) : value
+    },
+  },
 }
 
 const NEWEST = Math.max(...Object.keys(CHANGES_BY_VERSION).map(Number))

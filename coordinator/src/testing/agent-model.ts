@@ -1,7 +1,3 @@
-/**
- * The model of an agent's reports, for every test that has no real agent. By default the node has
- * reached its desired state. A `NodeBehavior` supplies what that state does not determine.
- */
 import type {
   DesiredItem,
   DesiredPool,
@@ -175,7 +171,9 @@ function reportItem(item: DesiredItem, behavior: NodeBehavior): ObservedItem {
 function vmStatus(item: DesiredItem, behavior: NodeBehavior): object {
   // Only a node that follows its guests can promise to stop them.
   const failover = behavior.guests && specField('machine', item.spec, 'failover')
+  const removal = item.intent === 'Absent' ? decodeItem('machine', 'removal', item.spec) : undefined
   return {
+    ...(removal && { removalId: removal.removalId ?? 0 }),
     state: guestState(item, behavior),
     ...(failover && { failoverRevision: failover.revision }),
   }

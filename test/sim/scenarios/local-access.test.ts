@@ -31,10 +31,10 @@ function findingsOf({ state }: Scenario): string[] {
 
 async function untilIdle({ state, until, wait }: Scenario): Promise<void> {
   // Healing looks every ten seconds.
-  do {
+  for (let count = -1; count !== state().operations.size; await wait(15_000)) {
     await until(() => state().runningOperations().length === 0)
-    await wait(15_000)
-  } while (state().runningOperations().length > 0)
+    count = state().operations.size
+  }
 }
 
 function expectTogether(scenario: Scenario): void {

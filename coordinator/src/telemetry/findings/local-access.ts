@@ -1,6 +1,6 @@
 /** Reports where volumes with local access are not beside their writers, or each other. */
 import { isDiskful, type Volume } from '@keelson/shared/model'
-import { isScattered, volumesInUse } from '../../kinds/index.ts'
+import { isScattered, volumesToCheck } from '../../kinds/index.ts'
 import {
   commonNodes,
   companionsOf,
@@ -32,7 +32,7 @@ export function localAccessFindings(state: StateView): readonly FindingGroup[] {
       urgency: 'Soon',
       one: 'Volume {} shares too few nodes with the volumes that it is used with',
       many: '{} volumes share too few nodes with the volumes that they are used with',
-      cases: volumesInUse(state)
+      cases: volumesToCheck(state)
         .filter((volume) => isScattered(state, volume))
         .flatMap((volume) => lackingReplica(state, volume)),
       ...commands,

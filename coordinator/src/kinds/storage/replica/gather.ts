@@ -26,34 +26,65 @@ const NEEDED_NODES = 2
 
 /** The volumes that lack a replica on a node where they, or their companions, are needed. */
 export function volumesToGather(state: StateView): readonly string[] {
-  return volumesInUse(state)
+  return volumesToCheck(state)
     .filter((volume) => needsGathering(state, volume))
     .map(({ meta }) => meta.name)
 }
 
-/** The volumes with local access that belong to a VM or a group. */
-export function volumesInUse(state: StateView): readonly Volume[] {
-  const disks = [...state.virtualMachines.values()].flatMap(({ status }) =>
-    status.disks.flatMap(({ volume }) => state.volumes.get(volume) ?? []),
-  )
+/** The volumes with local access that belong to a group, or to a VM that is not settled. */
+export function volumesToCheck(state: StateView): readonly Volume[] {
+  const disks = [...state.virtualMachines.values()]
+    .filter((vm) => !isSettled(state, vm))
+    .flatMap(({ status }) => status.disks.flatMap(({ volume }) => state.volumes.get(volume) ?? []))
 
   return [...new Set([...disks, ...groupedVolumes(state.volumes)])].filter(
     (volume) => volume.meta.deletionRequestedAt === undefined && hasLocalAccess(state, volume),
   )
 }
 
+/** By VM record, the volume records with which it was last found to be settled. */
+const settledWith = new WeakMap<VirtualMachine, readonly (Volume | undefined)[]>()
+
+/** Whether the VM's volumes share enough nodes, among them its own. Nearly all VMs stay so. */
+function isSettled({ volumes: table }: StateView, vm: VirtualMachine): boolean {
+  const { disks, node } = vm.status
+  const isUnchanged = settledWith.get(vm)?.every((one, at) => one === table.get(disks[at]!.volume))
+  if (isUnchanged) return true
+
+  const records = disks.map(({ volume }) => table.get(volume))
+  const volumes = records.filter((volume) => volume !== undefined)
+  const isBeside = volumes.every((volume) => node === '' || replicaNodes(volume).includes(node))
+  if (!isBeside || shareTooFewNodes(volumes)) return false
+
+  settledWith.set(vm, records)
+  return true
+}
+
+function shareTooFewNodes(volumes: readonly Volume[]): boolean {
+  const possible = Math.min(NEEDED_NODES, ...volumes.map((one) => futureReplicaNodes(one).length))
+  return volumes.length > 1 && commonNodes(volumes, futureReplicaNodes).length < possible
+}
+
 const groupedVolumes = createSelection(({ meta }: Volume) => VOLUME_GROUP_LABEL in meta.labels)
 
 /** Whether `gather` would try to move a replica of the volume. */
 export function needsGathering(state: StateView, volume: Volume): boolean {
-  return destinationsOf(state, volume).length > 0
+  if (volume.status.move || !hasLocalAccess(state, volume) || isShutDown(state)) return false
+  if (nodeAwaiting(state, volume) !== undefined) return true
+  if (!isScattered(state, volume) || !replicationSettings(state).heal) return false
+
+  // These move a VM's volumes one after the other, and are not to be undone halfway.
+  const volumes = [volume, ...companionsOf(state, volume)]
+  return !(
+    volumes.some((one) => one.status.move || one.status.migration || nodeAwaiting(state, one)) ||
+    vmsOf(state, volume).some(({ status }) => status.targetNode !== '') ||
+    state.runningOperations().some(({ kind }) => /^(Rebalance|NodeDrain|PoolDrain)$/.test(kind))
+  )
 }
 
 /** Whether the volume and its companions have too few common nodes for a failover. */
 export function isScattered(state: StateView, volume: Volume): boolean {
-  const volumes = [volume, ...companionsOf(state, volume)]
-  const possible = Math.min(NEEDED_NODES, ...volumes.map((one) => futureReplicaNodes(one).length))
-  return commonNodes(volumes, futureReplicaNodes).length < possible
+  return shareTooFewNodes([volume, ...companionsOf(state, volume)])
 }
 
 /** Starts the volume's move to the best node that can take all of its companions too, if any. */
@@ -95,20 +126,12 @@ function planMove(
 
 /** The nodes on which the volume and its companions could meet, the best one first. */
 function destinationsOf(state: StateView, volume: Volume): readonly string[] {
-  if (volume.status.move || !hasLocalAccess(state, volume) || isShutDown(state)) return []
+  if (!needsGathering(state, volume)) return []
 
   const awaiting = nodeAwaiting(state, volume)
   if (awaiting !== undefined) return [awaiting]
-  if (!isScattered(state, volume) || !replicationSettings(state).heal) return []
 
-  // These move a VM's volumes one after the other, and are not to be undone halfway.
   const volumes = [volume, ...companionsOf(state, volume)]
-  const isBusy =
-    volumes.some((one) => one.status.move || one.status.migration || nodeAwaiting(state, one)) ||
-    vmsOf(state, volume).some(({ status }) => status.targetNode !== '') ||
-    state.runningOperations().some(({ kind }) => /^(Rebalance|NodeDrain|PoolDrain)$/.test(kind))
-  if (isBusy) return []
-
   const common = commonNodes(volumes)
   const leader = lastMovedOf(state, volumes)
   const bytesToCopy = (node: string): number =>
