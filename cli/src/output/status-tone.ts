@@ -11,6 +11,7 @@ const TONES: Readonly<Record<string, Tone>> = {
   Pending: 'warning',
   Running: 'warning',
   Degraded: 'warning',
+  MayLackWrites: 'warning',
   Starting: 'warning',
   Stopping: 'warning',
   Migrating: 'warning',

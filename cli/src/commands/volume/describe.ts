@@ -29,6 +29,7 @@ import {
   formatVolumeSource,
   hasCurrentStatus,
   isReplicated,
+  mayLackWrites,
   readyReplicaRatio,
   replicaPhase,
   replicaRole,
@@ -149,7 +150,7 @@ function replicationFields(volume: Volume, nowMs: number): Field[] {
   return [
     ['Attached to', attached.join(', ')],
     ['Device', replicas.some(isReplicated) ? distinct(replicas.map((one) => one.devicePath)) : ''],
-    quorumField(heard, soleCopiesOf(volume).find(isAlone)?.node),
+    quorumField(volume, heard),
     [
       'Writes suspended',
       suspended
@@ -171,7 +172,17 @@ function replicationFields(volume: Volume, nowMs: number): Field[] {
 }
 
 /** Empty where DRBD knows no quorum. */
-function quorumField(heard: readonly Replica[], aloneNode: string | undefined): Field {
+function quorumField(volume: Volume, heard: readonly Replica[]): Field {
+  // DRBD gives quorum to stale replicas too, but the coordinator promotes none of them.
+  const soleCopies = soleCopiesOf(volume)
+  const offline = soleCopies.find(
+    ({ node, remote }) => !remote && heard.every((one) => one.node !== node),
+  )
+  if (offline && heard.some((replica) => mayLackWrites(volume, replica))) {
+    return ['Quorum', `waiting for ${offline.node}: the other replicas may lack writes`, 'bad']
+  }
+
+  const aloneNode = soleCopies.find(isAlone)?.node
   if (aloneNode) return ['Quorum', `not required on ${aloneNode}`, 'warning']
 
   const told = heard.filter(({ replication }) => replication?.quorum !== undefined)

@@ -8,6 +8,7 @@ import {
   type Volume,
   volumePhaseToJSON,
 } from '@keelson/shared/api'
+import { unreachedSoleCopy } from '@keelson/shared/model'
 import { enumLabel } from '../../output/index.ts'
 
 /** A volume's phase as a word. */
@@ -18,6 +19,8 @@ export function volumePhase(volume: Volume): string {
 /** A replica's phase as a word. */
 export function replicaPhase(volume: Volume, replica: Replica): string {
   if (isRetired(volume, replica)) return 'Retired'
+  if (isReady(replica) && mayLackWrites(volume, replica)) return 'MayLackWrites'
+
   return enumLabel(replicaPhaseToJSON(replica.phase), 'REPLICA_PHASE_')
 }
 
@@ -39,7 +42,8 @@ export function dataReplicas(volume: Volume): readonly Replica[] {
 /** "2/3": usable copies of all. */
 export function readyReplicaRatio(volume: Volume): string {
   const copies = dataReplicas(volume)
-  return `${copies.filter(isReady).length}/${copies.length}`
+  const usable = copies.filter((replica) => isReady(replica) && !mayLackWrites(volume, replica))
+  return `${usable.length}/${copies.length}`
 }
 
 /** What its data began as a copy of: the name of a snapshot, "image/debian-13", or nothing. */
@@ -60,6 +64,12 @@ export function isReplicated({ drbdNodeId }: Replica): boolean {
 /** Whether the replica has left the volume, but keeps its data for now. */
 export function isRetired({ status }: Volume, { node, phase }: Replica): boolean {
   return phase === ReplicaPhase.REPLICA_PHASE_DELETING && !!status?.retiredNodes.includes(node)
+}
+
+/** Whether a data replica is cut off from a sole copy, whatever DRBD says of its disk. */
+export function mayLackWrites({ status }: Volume, replica: Replica): boolean {
+  const hasData = replica.role === ReplicaRole.REPLICA_ROLE_DISKFUL
+  return hasData && unreachedSoleCopy(status?.soleCopies ?? [], replica) !== undefined
 }
 
 function isReady({ phase }: Replica): boolean {

@@ -1,6 +1,7 @@
 import {
   type DeepPartial,
   OperationPhase,
+  ReplicaPhase,
   type Resync,
   type Volume,
   WatchType,
@@ -173,6 +174,18 @@ describe('sole copies and retired replicas', () => {
     expect(text).toMatch(/^Sole copy: n1, since .*2m.*\n {2}n1 writes without a second disk/m)
     expect(text).toContain('n2 is not connected to it, and may lack its writes')
     expect(await shown(replicatedVolume({}, { soleCopies }))).not.toContain('may lack')
+  })
+
+  it('shows no replica as Ready, and no quorum, while the sole copy is offline', async () => {
+    const cutOff = { n2: { peers: { n1: { ...gone, connection: 'Connecting' } } } }
+    const volume = replicatedVolume(cutOff, { soleCopies: [{ ...soleCopies[0]!, stage: 3 }] })
+    const [first, second] = volume.status!.replicas
+    const replicas = [{ ...first!, phase: ReplicaPhase.REPLICA_PHASE_UNKNOWN }, second!]
+    const text = await shown({ ...volume, status: { ...volume.status!, replicas } })
+
+    expect(text).toMatch(/^Quorum: +waiting for n1: the other replicas may lack writes$/m)
+    expect(text).toMatch(/^Replicas: +0\/2 ready$/m)
+    expect(text).toMatch(/^ +n2 +fast +\S+ +MayLackWrites /m)
   })
 
   it('does not suggest discarding the sole copy of a detached volume', async () => {

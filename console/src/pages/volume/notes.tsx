@@ -4,6 +4,7 @@ import {
   describeSoleCopy,
   isDiskful,
   isRetired,
+  unreachedSoleCopy,
   type Volume,
 } from '@keelson/shared/model'
 import { serverNow } from '@keelson/shared/web'
@@ -54,7 +55,14 @@ export function DegradedNotice({ of: volume }: { readonly of: Volume }) {
 
   const canWrite =
     !isWaiting(volume) &&
-    replicas.some((one) => one.phase === 'Ready' && (one.replication?.quorum || isAlone(one.node)))
+    readyCopies(volume).some((one) => one.replication?.quorum || isAlone(one.node))
+
+  const stale = replicas.filter(
+    (one) =>
+      isDiskful(one) &&
+      one.phase === 'Ready' &&
+      unreachedSoleCopy(volume.status.soleCopies ?? [], one),
+  )
 
   return (
     <p class="note warn">
@@ -62,6 +70,8 @@ export function DegradedNotice({ of: volume }: { readonly of: Volume }) {
       {phase === 'Failed' && 'The volume cannot be read or written until a replica is back online.'}
       {phase === 'Degraded' && canWrite && 'Data can be read and written; '}
       {phase === 'Degraded' && `${countWithNoun(ready, 'replica is', 'replicas are')} up to date.`}
+      {stale.length > 0 &&
+        ` The data on ${stale.map(({ node }) => node).join(', ')} may lack writes.`}
     </p>
   )
 }
