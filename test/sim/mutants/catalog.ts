@@ -21,6 +21,8 @@ export const GUARDS = {
   hasNoWritesOfItsOwn: coordinator('storage/replica/removal', true),
   nodesNewerThan: coordinator('storage/replica/current-replicas', []),
   possibleHolders: coordinator('storage/replica/current-replicas', []),
+  retiredHolders: coordinator('storage/replica/current-replicas', []),
+  configurationOf: coordinator('storage/replica/safety-rule', []),
   hasReleased: coordinator('storage/replica/writer-stages', true),
   isRefusedByEnough: coordinator('storage/replica/writer-stages', true),
   mayWrite: coordinator('storage/replica/writer-stages', true),
@@ -29,6 +31,7 @@ export const GUARDS = {
   mayLeaveSecondPrimary: coordinator('storage/replica/grants', true),
   mayHaveOnlyCopy: coordinator('storage/replica/lost-replica', false),
   requiredCopies: { file: 'coordinator/src/state/quorum.ts', permit: undefined },
+  heldSource: { file: 'coordinator/src/state/retired-replicas.ts', permit: undefined },
   isTransferred: coordinator('storage/replica/transfer', true),
   isConfirmedOff: coordinator('storage/replica/unreachable-node', true),
   requireRemoteAccess: coordinator('storage/volume/attach-checks'),
@@ -55,14 +58,17 @@ export type GuardName = keyof typeof GUARDS
 /** The guards that each bug disables, by the mix that has to find it. */
 export const MUTANTS: Readonly<Record<string, Record<string, readonly GuardName[]>>> = {
   storage: {
-    'write beside another writer': ['requireUnused', 'mayWrite', 'hasReleased', 'requiredCopies'],
+    'write beside another writer': ['requireUnused', 'mayWrite', 'requiredCopies'],
     'write to one disk without a grant': ['requiredCopies'],
     'trust a diskless writer to count disks': ['canEnforceCopies'],
-    'end a sole copy while its writer needs no quorum': ['willStayRedundant'],
+    // Without the second, the entry would still wait until the writer has applied its new epoch.
+    'end a sole copy while its writer needs no quorum': ['willStayRedundant', 'configurationOf'],
+    'trust a report from before a change of the record': ['configurationOf'],
     'take any UpToDate replica for current': ['nodesNewerThan'],
     'attach without a replica under local access': ['requireRemoteAccess'],
     'ignore a sole copy': ['possibleHolders'],
-    'delete a replica without retiring it': ['whyNotRemovable', 'hasNoWritesOfItsOwn'],
+    'remove a needed replica and forget its writes': ['whyNotRemovable', 'retiredHolders'],
+    'delete a replica without retiring it': ['hasNoWritesOfItsOwn'],
     'delete a lost node without consent': ['mayHaveOnlyCopy'],
   },
   safety: {

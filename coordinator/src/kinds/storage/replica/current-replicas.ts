@@ -49,7 +49,7 @@ export function nodesNewerThan(
   volume: Volume,
   replica: Replica,
 ): readonly string[] {
-  const { retiredNodes = [], soleCopies = [] } = volume.status
+  const { soleCopies = [] } = volume.status
   const peers = stayingReplicas(state, volume)
     .map(({ node }) => node)
     .filter((node) => node !== replica.node && !isGivenUp(volume, node))
@@ -59,14 +59,9 @@ export function nodesNewerThan(
   const ahead = peersWithUnsentWrites(state, volume, replica)
   if (ahead.length > 0 || isVouchedForByWriter(state, volume, replica)) return ahead
 
-  // DRBD 8.4 cannot compare a retired replica once it has a successor. It got that only when
-  // another was current, and every writer since is listed.
-  const isFullPair =
-    peers.length > 0 && replicationProfileOf(state.nodes.get(replica.node))?.quorum === false
-
   const uncompared = [
     ...peers.filter((node) => !hasComparedWith(replica, node)),
-    ...(isFullPair ? [] : retiredNodes),
+    ...retiredHolders(state, volume, replica, peers),
   ]
 
   if (soleCopies.length > 0) {
@@ -75,6 +70,21 @@ export function nodesNewerThan(
 
   // Too few disks to have completed a write by themselves: a compared one has each of their writes.
   return uncompared.length < recordedCopies(volume) ? [] : uncompared
+}
+
+/** The replicas that have left, and may still have writes which `replica` lacks. */
+function retiredHolders(
+  state: StateView,
+  { status }: Volume,
+  { node }: Replica,
+  peers: readonly string[],
+): readonly string[] {
+  // DRBD 8.4 cannot compare a retired replica once it has a successor. It got that only when
+  // another was current, and every writer since is listed.
+  const isFullPair =
+    peers.length > 0 && replicationProfileOf(state.nodes.get(node))?.quorum === false
+
+  return isFullPair ? [] : (status.retiredNodes ?? [])
 }
 
 /** DRBD 8.4 can call two connected replicas UpToDate while one has writes marked for the other. */
