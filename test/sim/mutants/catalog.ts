@@ -58,7 +58,7 @@ export type GuardName = keyof typeof GUARDS
 /** The guards that each bug disables, by the mix that has to find it. */
 export const MUTANTS: Readonly<Record<string, Record<string, readonly GuardName[]>>> = {
   storage: {
-    'write beside another writer': ['requireUnused', 'mayWrite', 'requiredCopies'],
+    'write beside another writer': ['requireUnused', 'mayWrite', 'mayLeaveSecondPrimary'],
     'write to one disk without a grant': ['requiredCopies'],
     'trust a diskless writer to count disks': ['canEnforceCopies'],
     // Without the second, the entry would still wait until the writer has applied its new epoch.
