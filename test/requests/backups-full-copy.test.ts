@@ -1,7 +1,7 @@
 /** Backups in pools whose snapshots are full copies: thick LVM, and files without reflinks. */
 import { afterEach, beforeEach, expect, it } from 'vitest'
 import { type BackupCluster, startBackupCluster } from './backup-cluster.ts'
-import { vm } from './examples.ts'
+import { REMOTE_CLASS, vm } from './examples.ts'
 
 const VOLUME = { sizeBytes: 2 ** 20, replicas: 2 }
 const VM_BACKUP = { name: 'a', virtualMachine: 'web' }
@@ -68,6 +68,8 @@ it('does not delay a failover when the primary is lost during the copy', async (
 })
 
 it('refuses to back up a volume that is attached on a node without a replica', async () => {
+  await cluster.call('CreateStorageClass', REMOTE_CLASS)
+  await cluster.call('MigrateVolume', { volume: 'data', storageClass: 'remote' })
   await attach({ hasReplica: false })
   await expect(cluster.backUp('a')).rejects.toThrow(/full copies.*use it on a node with a replica/)
 })

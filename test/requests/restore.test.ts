@@ -2,16 +2,19 @@
 import { expect, it } from 'vitest'
 import { asRestored } from '../../coordinator/src/server/offline-store.ts'
 import { type Records, startCluster, type TestCluster } from './cluster.ts'
-import { network, nic, vm } from './examples.ts'
+import { network, nic, REMOTE_CLASS, vm } from './examples.ts'
 
 const DISK = {
   name: 'root',
-  newVolume: { spec: { sizeBytes: 2 ** 20, replicas: 3, nodes: ['n0', 'n1', 'n2'] } },
+  newVolume: {
+    spec: { sizeBytes: 2 ** 20, replicas: 3, storageClass: 'remote', nodes: ['n0', 'n1', 'n2'] },
+  },
 }
 
 /** Runs VM "web" on n0, and returns the records of that moment. */
 async function backUp(cluster: TestCluster): Promise<Records> {
   await cluster.call('CreateNetwork', network('lan', '10.1.0'))
+  await cluster.call('CreateStorageClass', REMOTE_CLASS)
   await cluster.call('CreateVirtualMachine', vm('web', { ...nic('lan'), disks: [DISK] }))
   await move(cluster, 'n0')
   return cluster.records()
@@ -241,6 +244,7 @@ it('after a cluster restore, a guest keeps an interface that was added since the
 
 it('after a cluster restore, does not hold back a deletion that a user requests before all nodes have reported', async () => {
   await using cluster = await startCluster()
+  await cluster.call('CreateStorageClass', REMOTE_CLASS)
   await cluster.call('CreateVolume', { name: 'data', spec: DISK.newVolume.spec })
   await restore(cluster, await cluster.records())
   await cluster.agents[0]!.connect(cluster.term())

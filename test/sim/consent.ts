@@ -133,8 +133,13 @@ function volumesDiscardedBy(state: StateView, command: Command): readonly string
       return [state.snapshots.get(command.snapshot)!.spec.volume]
     case 'DeleteVirtualMachine':
       return command.keepVolumes ? [] : disksOf(command.name)
-    case 'RollbackVirtualMachine':
-      return disksOf(command.name)
+    case 'RollbackVirtualMachine': {
+      // A snapshot from before a reinstall also has the boot volume that was kept.
+      const { disks = [] } = state.table('vmSnapshot').get(command.snapshot)?.status ?? {}
+      return [...new Set([...disksOf(command.name), ...disks.map(({ volume }) => volume)])].filter(
+        (name) => state.volumes.has(name),
+      )
+    }
     case 'ReinstallVirtualMachine':
       return command.keepVolume ? [] : disksOf(command.name).slice(0, 1)
     default:

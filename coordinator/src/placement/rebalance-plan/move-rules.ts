@@ -16,7 +16,7 @@ import {
   compileVolume,
   movableDemandOf,
 } from '../rules/index.ts'
-import { demandOfVolume, type FleetView } from '../view/index.ts'
+import { demandOfVm, demandOfVolume, type FleetView } from '../view/index.ts'
 import { preferenceLimits } from './preferences.ts'
 
 /**
@@ -25,7 +25,7 @@ import { preferenceLimits } from './preferences.ts'
  * not planned placements; a move that violates one because of an earlier move is detected before it
  * starts, and skipped.
  */
-export function moveRules(view: FleetView): MoveRules {
+export function moveRules(view: FleetView, replicasMayMove: boolean): MoveRules {
   const { state } = view
   const { hasPeers, narrow: narrowByPreferences } = preferenceLimits(view)
   const vmCache = new Map<string, CompiledVm>()
@@ -38,7 +38,8 @@ export function moveRules(view: FleetView): MoveRules {
     const record = state.virtualMachines.get(name)
     if (!record) return undefined
 
-    const compiled = compileVm(view, record.meta, movableDemandOf(state, record), [])
+    const demand = replicasMayMove ? movableDemandOf(state, record) : demandOfVm(record)
+    const compiled = compileVm(view, record.meta, demand, [])
     vmCache.set(name, compiled)
     return compiled
   }

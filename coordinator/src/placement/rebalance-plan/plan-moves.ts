@@ -66,7 +66,8 @@ export function planMoves(state: StateView, request: PlanRequest): Omit<Rebalanc
   const loads = new Map(Object.entries(request.loads ?? {}))
   if (targets) pinAllBut(fleet, targets)
 
-  const rules = targets ? limitedToTargets(moveRules(view), targets) : moveRules(view)
+  const ownRules = moveRules(view, targets === undefined)
+  const rules = targets ? limitedToTargets(ownRules, targets) : ownRules
 
   // Repairs move replicas that violate their rules, and are applied to `fleet`. A request with
   // migration targets allows only VM migrations, so it gets no repairs.

@@ -27,6 +27,7 @@ export function localAccessRules(
 
   return volumes.map((volume) => {
     const nodes = replicaNodes(volume)
+    const isAdded = record?.status.disks.every((disk) => disk.volume !== volume.meta.name)
     const reason = `volume "${volume.meta.name}" is only on ${nodes.join(', ')}, and allows only local access`
     return {
       name: 'volume-reach',
@@ -34,7 +35,10 @@ export function localAccessRules(
         const node = fleet.nodes[row]!.name
         if (nodes.includes(node)) return null
         if (node === ownNode && isDisklessWriter(volume, node)) return null
-        return following.includes(volume) && mayMoveTo(state, volume, node) ? null : reason
+
+        // A hotplugged volume comes to the VM, which stays.
+        const follows = following.includes(volume) || (node === ownNode && isAdded)
+        return follows && mayMoveTo(state, volume, node) ? null : reason
       },
     }
   })

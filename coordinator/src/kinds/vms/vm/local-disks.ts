@@ -8,6 +8,7 @@ import { KeelsonError } from '@keelson/shared/errors'
 import type { Operation, VirtualMachine, Volume } from '@keelson/shared/model'
 import { subjectName } from '@keelson/shared/model'
 import { findConflict, recordProgress } from '../../../operations/index.ts'
+import { sharedVolumeCheck } from '../../../placement/index.ts'
 import {
   createDraft,
   createTrialState,
@@ -49,7 +50,10 @@ export interface DiskMoveOptions {
   readonly vacatesNode?: boolean | undefined
 }
 
-/** The VM's volumes that need a replica on whichever node it migrates to. */
+/**
+ * The VM's volumes that need a replica on whichever node it migrates to, and can follow it
+ * because no other VM keeps them in place.
+ */
 export function followingVolumes(
   state: StateView,
   vm: VirtualMachine,
@@ -59,6 +63,7 @@ export function followingVolumes(
   return vm.status.disks
     .flatMap(({ volume }) => state.volumes.get(volume) ?? [])
     .filter((volume) => singles.includes(volume) || hasLocalAccess(state, volume))
+    .filter(({ meta }) => !sharedVolumeCheck(state, vm.meta.name, meta.name))
 }
 
 /** The VM without these disks, so that they do not tie its placement to their present nodes. */
