@@ -223,6 +223,22 @@ describe.each(KINDS)('a replicated volume in %s pools', (kind) => {
     expect(allocatedBytes).toBeLessThan(mostBytes)
   })
 
+  itInFull('resyncs the source of a cancelled move, which DRBD 8.4 had retired', async () => {
+    await keelson('volume sync pause data')
+    await keelson('volume replica migrate data --node n2 --to n1 --no-wait')
+    await host('n1').waitFor('drbdadm cstate data | grep -E "Connected|Sync"')
+    sum = await write(host('n3'), 'data', 'during a move')
+
+    const { move } = (await keelson('volume show data')).volume.status
+    await keelson(`operation cancel ${move.operation}`)
+    await keelson('volume sync resume data')
+    await cluster.untilVolume('data', isRedundant)
+
+    await keelson('volume detach data')
+    await keelson('volume attach data --node n2')
+    expect(await readSum(host('n2'), 'data')).toBe(sum)
+  })
+
   itInFull('has its replicas verified block by block', async () => {
     await keelson('volume verify data')
     const { volume } = await keelson('volume show data')
