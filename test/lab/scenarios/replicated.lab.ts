@@ -224,7 +224,7 @@ describe.each(KINDS)('a replicated volume in %s pools', (kind) => {
   })
 
   itInFull('resyncs the source of a cancelled move, which DRBD 8.4 had retired', async () => {
-    await keelson('volume sync pause data')
+    await keelson('volume sync suspend data')
     await keelson('volume replica migrate data --node n2 --to n1 --no-wait')
     await host('n1').waitFor('drbdadm cstate data | grep -E "Connected|Sync"')
     sum = await write(host('n3'), 'data', 'during a move')
