@@ -38,7 +38,12 @@ export const keepsData: CommandCheck = (state, { type }) => {
         if (!before.status.migration) continue
 
         expect(after.status.migration?.copyState, `${type} switches copies`).toBe('Complete')
-        expect(dataReplicas(after).filter(isUpToDate)).toHaveLength(after.spec.replicas)
+
+        // A staging replica leaves after the switch, so it does not count.
+        const { isStaged, node: copyingNode } = before.status.migration
+        const staying = dataReplicas(after).filter(({ node }) => !isStaged || node !== copyingNode)
+        expect(staying.filter(isUpToDate)).toHaveLength(after.spec.replicas)
+
         continue
       }
 

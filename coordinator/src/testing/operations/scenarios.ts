@@ -126,7 +126,7 @@ function importVm({ run, stamp }: ModelCluster): void {
   run('ImportVirtualMachine', 'imported', importRequest(stamp('imported-root').uid))
 }
 
-function migrateTo(...nodes: string[]): ScenarioStep {
+function migrateTo(...nodes: string[]): Exclude<ScenarioStep, string> {
   return ({ run }) =>
     run('MigrateVolume', 'v', { volume: 'v', nodes, replicas: nodes.length, leaveSnapshots: true })
 }
@@ -195,7 +195,13 @@ export const SCENARIOS: Readonly<Record<OperationKind, readonly [Scenario, ...Sc
     },
   ],
   VolumeMigration: [
-    { start: [migrateTo('a', 'd')] },
+    // A running VM keeps its replica on a. Otherwise a is left, which a drain may have closed.
+    {
+      start: [
+        (cluster) => migrateTo(cluster.state.virtualMachines.size > 0 ? 'a' : 'b', 'd')(cluster),
+      ],
+    },
+
     { variant: 'staged', start: [migrateTo('c', 'd')] },
     { variant: 'live', prepare: VM, start: [migrateTo('a', 'd')] },
     { layout: 'unreplicated', prepare: VM, start: [migrateTo('a', 'b', 'c')] },
