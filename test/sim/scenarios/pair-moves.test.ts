@@ -101,11 +101,19 @@ it('can use the source of an unwritten move, which is cancelled while its peer i
     await wait(5_000)
     await run('AttachVolume', { ...ATTACH, node: source })
     await untilWritten(scenario)
+    await expectRepaired(scenario)
+  }))
 
-    // The peer began a data generation for the target, which DRBD takes for changes.
-    faults.repair()
-    await wait(10_000)
-    await run('ResolveSplitBrain', { volume: 'v', discardNode: peer })
+it('causes no split brain if the peer of an unwritten move fails just as the move is cancelled', () =>
+  runScenario({ drbd: 8 }, async (scenario) => {
+    const { attempt, faults, wait } = scenario
+    const { peer, source } = await stallMove(scenario, { isWritten: false })
+    faults.powerOff(peer)
+    await cancelMove(scenario)
+    await wait(15_000)
+
+    const refusal = await attempt('AttachVolume', { ...ATTACH, node: source })
+    expect(refusal?.details.join()).toMatch(`bring ${peer} back`)
     await expectRepaired(scenario)
   }))
 

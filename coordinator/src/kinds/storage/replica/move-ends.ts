@@ -1,10 +1,13 @@
 /** Finds the source and target of a move, and keeps one or both of them when it ends. */
 
 import type { Replica, ReplicaMove, Volume } from '@keelson/shared/model'
-import type { Draft } from '../../../state/index.ts'
+import { type Draft, heldSource, isLimitedToTwoNodes } from '../../../state/index.ts'
+import { isOnline } from '../../common/lookup.ts'
+import { isInFailedPool } from './failed-pools.ts'
 import { crowdsDomain } from './move-target.ts'
-import { dataReplicas } from './preconditions.ts'
+import { dataReplicas, hasSynced } from './preconditions.ts'
 import { retireReplica } from './removal.ts'
+import { acceptAsCurrent } from './sole-copies.ts'
 import { findReplica, withStatus } from './status.ts'
 import { touchNodes } from './volume-record.ts'
 
@@ -60,7 +63,29 @@ export function keepSourceAndTarget(draft: Draft, volume: Volume): Volume {
 export function undoMove(draft: Draft, volume: Volume): Volume {
   const target = findReplica(volume, volume.status.move!.toNode)
   const next = target ? retireReplica(draft, volume, target, { isNew: true }) : volume
-  return withoutMove(draft, next)
+  return withoutMove(draft, withValidSide(draft, volume, next))
+}
+
+/**
+ * Names one replica as valid when the source of an unwritten move rejoins on DRBD 8.4. Both have
+ * every write, but the peer has begun a data generation, so writing to the source would split them.
+ */
+export function withValidSide({ stamp, state }: Draft, moving: Volume, undone: Volume): Volume {
+  const source = heldSource(moving)
+  const peer = dataReplicas(undone).find(({ node }) => node !== source?.node)
+  if (!source || !peer || undone.status.soleCopies || !isLimitedToTwoNodes(state, undone)) {
+    return undone
+  }
+
+  const isIntact = (replica: Replica): boolean =>
+    isOnline(state, replica.node) && hasSynced(replica) && !isInFailedPool(state, replica)
+
+  if (isIntact(peer) || !isIntact(source) || undone.status.writers) {
+    return acceptAsCurrent(undone, peer, 'Guarded', stamp.now)
+  }
+
+  const accepted = acceptAsCurrent(undone, source, 'Guarded', stamp.now)
+  return withStatus(accepted, { discardingNode: peer.node })
 }
 
 /**

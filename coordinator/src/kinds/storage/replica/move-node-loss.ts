@@ -16,6 +16,7 @@ import {
   successMessage,
   undoMove,
   withoutMove,
+  withValidSide,
 } from './move-ends.ts'
 import { hasSynced } from './preconditions.ts'
 import { retireReplica, waitToRetire, whyNotRemovable } from './removal.ts'
@@ -65,7 +66,8 @@ function onDeletedWhileSyncing(
   // The target has to leave in the same step as a held source rejoins: DRBD 8.4 connects only two.
   const isHeld = heldSource(volume) !== undefined
   if (node === target.node && isHeld) {
-    const record = withoutMove(draft, asRetired(withSourceBack(volume), target))
+    const undone = asRetired(withSourceBack(volume), target)
+    const record = withoutMove(draft, withValidSide(draft, volume, undone))
     return { action: 'fail', record, message }
   }
 
