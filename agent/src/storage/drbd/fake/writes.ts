@@ -214,6 +214,9 @@ function beginGenerationIfPeerAbsent(fabric: Fabric, group: ReplicaGroup, primar
   const absent = primary.config.replication.peers
     .filter(({ node, role }) => role === 'Diskful' && !present.has(node))
     .map(({ node }) => node)
+
+  // A peer can catch up without a new connection, and its next loss needs another generation.
+  for (const node of present) primary.missed.delete(node)
   if (absent.every((node) => primary.missed.has(node))) return
 
   for (const node of absent) primary.missed.add(node)
