@@ -267,6 +267,7 @@ async function startTerm(
       state,
       checked,
       forms,
+      term: rng.uuid(),
       auditWrite: (command, decision) => audit?.writeFor(command, decision),
       // Before that it is this function that fails, and its caller who tries again.
       onFailure: (error) => hasBegun && onFailure(error),

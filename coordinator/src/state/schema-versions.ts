@@ -210,6 +210,7 @@ const CHANGES_BY_VERSION: Readonly<Record<number, SchemaChange>> = {
       return kind === 'volume' ? withQuorumHistory(value) : value
     },
   },
+  28: { adds: ['position', 'terms'] },
 }
 
 const NEWEST = Math.max(...Object.keys(CHANGES_BY_VERSION).map(Number))

@@ -18,10 +18,14 @@ import type {
   PoolKeyQuestion,
   ScreenPicture,
   ScreenQuestion,
+  SealedPosition,
   TrustNotice,
   Welcome,
 } from '../gen/model/index.ts'
 import type { HardwareSection } from './hardware/index.ts'
+
+/** A transaction in the history of a cluster. */
+export type Position = Omit<SealedPosition, 'seal'>
 
 /** From agent to coordinator. */
 export type AgentMessage =

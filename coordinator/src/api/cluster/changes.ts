@@ -18,6 +18,14 @@ const WORDS: Readonly<Partial<Record<RecordKind, string>>> = {
   notificationTarget: 'notification-target',
 }
 
+/** A refused call writes these too. A page that reloaded after its own would never stop. */
+const UNANNOUNCED: ReadonlySet<string> = new Set([
+  'position',
+  'securityAudit',
+  'securityAuditExpiry',
+  'terms',
+])
+
 /** The handler of ClusterService for changes. */
 export function changeHandlers(
   current: CurrentTerm,
@@ -35,8 +43,7 @@ export function changeHandlers(
 
       const collect = async () => {
         for await (const commit of pipeline.feed.follow(revision, signal)) {
-          // A page that reloads after its own refused call would never stop.
-          const changes = commit.changes.filter(({ kind }) => !kind.startsWith('securityAudit'))
+          const changes = commit.changes.filter(({ kind }) => !UNANNOUNCED.has(kind))
           if (changes.length === 0) continue
 
           revision = commit.revision

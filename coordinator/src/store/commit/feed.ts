@@ -3,6 +3,7 @@
  * history lets watches resume; one that falls too far behind must list again.
  */
 import { KeelsonError } from '@keelson/shared/errors'
+import type { Position } from '@keelson/shared/model'
 import type { RecordKind, RecordTypes, Write } from '../../state/index.ts'
 
 /** A write with what it replaced, so that a deletion can show the last state. */
@@ -11,6 +12,8 @@ export type Change = Write & { readonly before: RecordTypes[RecordKind] | undefi
 /** One committed transaction. */
 export interface Commit {
   readonly revision: number
+  /** Absent while older coordinators may lead. */
+  readonly position?: Position | undefined
   readonly changes: readonly Change[]
 }
 

@@ -17,6 +17,9 @@ import {
 import {
   type ClusterState,
   checkInvariants,
+  FIRST_SCHEMA_WITH_POSITIONS,
+  positionOf,
+  positionWrites,
   RECORD_SCHEMAS,
   type RecordKind,
   type RecordSchemas,
@@ -51,6 +54,8 @@ export interface PipelineOptions {
   readonly checked: boolean
   /** The schema versions for writing records. Default: those of this release. */
   readonly forms?: RecordSchemas
+  /** The random ID of the leader's term. Without one, as in a dry run, nothing gets a position. */
+  readonly term?: string
   /** The audit entry to commit with a decision that is about to be applied, if any. */
   readonly auditWrite?: (command: Command, decision: Decision) => Write | undefined
   /** Called once, when the store has refused a transaction. */
@@ -81,6 +86,13 @@ export interface WritablePipeline extends Pipeline {
   append(writes: readonly Write[]): Promise<void>
 }
 
+/** A transaction's writes, with those of its position, and their operations in the store. */
+interface EncodedTransaction {
+  readonly writes: readonly Write[]
+  readonly operations: Operation[]
+  readonly sizeBytes: number
+}
+
 /** More than any audit entry takes. */
 const AUDIT_ENTRY_BYTES = 8_192
 
@@ -89,7 +101,7 @@ const FEED_CAPACITY = 8_192
 
 /** Starts a pipeline on a state that equals the store. */
 export function createPipeline(options: PipelineOptions): WritablePipeline {
-  const { forms = RECORD_SCHEMAS, store, state } = options
+  const { forms = RECORD_SCHEMAS, store, state, term } = options
   const feed = createFeed(state.revision, FEED_CAPACITY)
   let failure: KeelsonError | undefined
   let last: Promise<unknown> = Promise.resolve()
@@ -118,16 +130,17 @@ export function createPipeline(options: PipelineOptions): WritablePipeline {
    * Refused before anything is applied: what the store cannot take, or other coordinators cannot
    * read, is a bad request, not a broken store.
    */
-  function encode(writes: readonly Write[]): { operations: Operation[]; sizeBytes: number } {
+  function encode(writes: readonly Write[]): EncodedTransaction {
     const form = formOf(writes, state, forms)
-    const operations = writes.map((item) => operation(item, forms, form))
-    return { operations, sizeBytes: checkTransaction({ guards: [], operations }) }
+    const isNumbered = term !== undefined && form >= FIRST_SCHEMA_WITH_POSITIONS
+    const all = isNumbered ? [...writes, ...positionWrites(state, term)] : writes
+    const operations = all.map((item) => operation(item, forms, form))
+    return { writes: all, operations, sizeBytes: checkTransaction({ guards: [], operations }) }
   }
 
   /** The audit entry shares the decision's transaction, or directly follows one that is full. */
   function writeAudited(command: Command, decision: Decision, strayed: () => readonly string[]) {
-    const { writes } = decision
-    const { operations, sizeBytes } = encode(writes)
+    const { operations, sizeBytes, writes } = encode(decision.writes)
     const entry = options.auditWrite?.(command, decision)
     if (!entry) return write(writes, operations, strayed)
 
@@ -142,10 +155,11 @@ export function createPipeline(options: PipelineOptions): WritablePipeline {
     return write([...writes, entry], operations, strayed)
   }
 
-  async function append(writes: readonly Write[]): Promise<void> {
+  async function append(entries: readonly Write[]): Promise<void> {
     if (failure) refuse()
 
-    await write(writes, encode(writes).operations, () => [])
+    const { operations, writes } = encode(entries)
+    await write(writes, operations, () => [])
   }
 
   async function write(
@@ -161,6 +175,8 @@ export function createPipeline(options: PipelineOptions): WritablePipeline {
     const changes = writes.map(
       (item, index): Change => ({ ...stamped(state, item), before: before[index] }),
     )
+
+    const position = positionOf(state)
     if (options.checked) assertSound(state, strayed())
 
     const committed = store.commit({ guards: [], operations })
@@ -180,7 +196,7 @@ export function createPipeline(options: PipelineOptions): WritablePipeline {
       })
     }
 
-    feed.publish({ revision, changes })
+    feed.publish({ revision, position, changes })
     return { revision, record: recordsOf(changes) }
   }
 

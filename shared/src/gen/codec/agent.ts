@@ -104,6 +104,12 @@ export const systemDiskProblemCodec = to.record<pb.SystemDiskProblem, model.Syst
   message: to.text,
 })
 
+export const sealedPositionCodec = to.record<pb.SealedPosition, model.SealedPosition>({
+  term: to.text,
+  sequence: to.int64,
+  seal: to.text,
+})
+
 export const helloCodec = to.record<pb.Hello, model.Hello>({
   node: to.text,
   agentVersion: to.text,
@@ -127,6 +133,8 @@ export const helloCodec = to.record<pb.Hello, model.Hello>({
   transferAddress: to.optional(to.text),
   hypervisor: to.optional(nodeHypervisorCodec),
   systemDiskProblem: to.optional(systemDiskProblemCodec),
+  ledgerPosition: to.optional(sealedPositionCodec),
+  archivePosition: to.optional(sealedPositionCodec),
 })
 
 export const welcomeCodec = to.record<pb.Welcome, model.Welcome>({
@@ -134,6 +142,8 @@ export const welcomeCodec = to.record<pb.Welcome, model.Welcome>({
   heartbeatIntervalMs: to.number,
   inventoryHashes: to.textMap,
   wantsStored: to.optional(to.bool),
+  confirmsHistory: to.optional(to.bool),
+  hold: to.optional(to.text),
 })
 
 export const heartbeatCodec = to.record<pb.Heartbeat, model.Heartbeat>({
@@ -268,6 +278,7 @@ export const desiredStateCodec = to.record<pb.DesiredState, model.DesiredState>(
   diskTasks: to.unlessEmpty(to.list(desiredDiskTaskCodec)),
   items: to.unlessEmpty(to.list(desiredItemCodec)),
   transfers: to.unlessEmpty(to.list(desiredTransferCodec)),
+  position: to.optional(sealedPositionCodec),
 })
 
 export const desiredDeltaCodec = to.record<pb.DesiredDelta, model.DesiredDelta>({

@@ -171,6 +171,16 @@ export interface SystemDiskProblem {
   readonly message: string
 }
 
+/** A transaction in the history of a cluster. An agent only stores and repeats it. */
+export interface SealedPosition {
+  /** Random ID of the leader's term that committed it. */
+  readonly term: string
+  /** Counts the cluster's transactions, also across restores. */
+  readonly sequence: number
+  /** Proves that a coordinator has issued this position. */
+  readonly seal: string
+}
+
 /** First message of a stream. */
 export interface Hello {
   /** Name of the host. */
@@ -220,6 +230,10 @@ export interface Hello {
   readonly hypervisor?: NodeHypervisor
   /** Absent if there is none. The agent opens a new session when this changes. */
   readonly systemDiskProblem?: SystemDiskProblem
+  /** Of the desired state in the agent's ledger; absent if that has none. */
+  readonly ledgerPosition?: SealedPosition
+  /** Of the newest transaction in the node's archive; absent if it keeps none. */
+  readonly archivePosition?: SealedPosition
 }
 
 /** Answer to Hello. */
@@ -230,11 +244,15 @@ export interface Welcome {
   readonly heartbeatIntervalMs: number
   /** Hardware sections the coordinator holds, by name, with their hash; the agent sends the others. */
   readonly inventoryHashes: Readonly<Record<string, string>>
-  /**
-   * The coordinator was restored from a backup. It sends no desired state before the first full
-   * report, which should include `stored`.
-   */
+  /** The first full report should include `stored`. Set with `hold`. */
   readonly wantsStored?: boolean
+  /**
+   * The coordinator's history contains the positions of the Hello, or an administrator has given
+   * them up. Without this, an agent that has a position takes no orders.
+   */
+  readonly confirmsHistory?: boolean
+  /** Why the coordinator gives no orders in this session. It fails nothing over meanwhile. */
+  readonly hold?: string
 }
 
 /** The agent lives. */
@@ -511,6 +529,8 @@ export interface DesiredState {
   readonly items?: readonly DesiredItem[]
   /** Transfers that this node sends or receives. */
   readonly transfers?: readonly DesiredTransfer[]
+  /** Of the cluster state that this derives from; absent while older coordinators may lead. */
+  readonly position?: SealedPosition
 }
 
 /** What turns the document sent before into the next one. */
