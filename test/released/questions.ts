@@ -82,6 +82,7 @@ export const QUESTIONS: Readonly<Record<string, object | ((answers: Answers) => 
   ListJoinTokens: {},
   ListUserTokens: {},
   BackupCluster: {},
+  RevealArchiveKey: {},
   ListAppKinds: {},
   GetAppKind: { kind: 'Postgres' },
   ListApps: {},

@@ -50,6 +50,7 @@ const COORDINATOR: Readonly<Record<string, readonly string[]>> = {
   'auth/oidc': ['kinds', 'state'],
   'telemetry/audit': ['store/commit', 'kinds', 'state'],
   'auth/authority': ['store/commit', 'state'],
+  'store/archive': ['auth/authority', 'store/commit', 'kinds', 'state', 'store'],
   'telemetry/metrics-history': ['state'],
   'store/uploads': [],
   'api/kubernetes-client': [],
@@ -76,6 +77,7 @@ const COORDINATOR: Readonly<Record<string, readonly string[]>> = {
   'telemetry/metrics': ['api', 'telemetry/findings', 'kinds', 'state', 'store'],
   'placement-worker': ['placement', 'state'],
   api: [
+    'store/archive',
     'store/cluster-backups',
     'placement-worker',
     'telemetry/audit',

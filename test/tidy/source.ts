@@ -60,7 +60,7 @@ const GROUPS =
 
 /** Modules with import rules of their own inside another module's folder. */
 const NESTED =
-  /^coordinator\/src\/(api\/kubernetes-client|store\/(cluster-backups|commit|uploads))\//
+  /^coordinator\/src\/(api\/kubernetes-client|store\/(archive|cluster-backups|commit|uploads))\//
 
 /** The module of a file, such as "state" or "nodes/dispatch"; empty for a file outside modules. */
 export function moduleOf(path: string): string {

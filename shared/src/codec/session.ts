@@ -1,6 +1,8 @@
 /** Converts the messages of an agent session between protobuf and domain types. */
 import { KeelsonError, unreachable } from '../errors/index.ts'
 import {
+  archiveAnswerCodec,
+  archiveWriteCodec,
   consoleInputCodec,
   consoleOutputCodec,
   desiredDeltaCodec,
@@ -50,6 +52,8 @@ export const agentMessageCodec: Codec<pb.SessionRequest, AgentMessage> = {
         return { type: 'console', ...consoleOutputCodec.read(message.value, `${path}.console`) }
       case 'screen':
         return { type: 'screen', ...screenPictureCodec.read(message.value, `${path}.screen`) }
+      case 'archive':
+        return { type: 'archive', ...archiveAnswerCodec.read(message.value, `${path}.archive`) }
       case 'poolKey':
         return { type: 'poolKey', ...poolKeyAnswerCodec.read(message.value, `${path}.poolKey`) }
       case 'guestPassword':
@@ -79,6 +83,8 @@ export const agentMessageCodec: Codec<pb.SessionRequest, AgentMessage> = {
         return { message: { $case: 'console', value: consoleOutputCodec.write(message) } }
       case 'screen':
         return { message: { $case: 'screen', value: screenPictureCodec.write(message) } }
+      case 'archive':
+        return { message: { $case: 'archive', value: archiveAnswerCodec.write(message) } }
       case 'poolKey':
         return { message: { $case: 'poolKey', value: poolKeyAnswerCodec.write(message) } }
       case 'guestPassword':
@@ -110,6 +116,8 @@ export const coordinatorMessageCodec: Codec<pb.SessionResponse, CoordinatorMessa
         return { type: 'console', ...consoleInputCodec.read(message.value, `${path}.console`) }
       case 'screen':
         return { type: 'screen', ...screenQuestionCodec.read(message.value, `${path}.screen`) }
+      case 'archive':
+        return { type: 'archive', ...archiveWriteCodec.read(message.value, `${path}.archive`) }
       case 'poolKey':
         return { type: 'poolKey', ...poolKeyQuestionCodec.read(message.value, `${path}.poolKey`) }
       case 'guestPassword':
@@ -141,6 +149,8 @@ export const coordinatorMessageCodec: Codec<pb.SessionResponse, CoordinatorMessa
         return { message: { $case: 'console', value: consoleInputCodec.write(message) } }
       case 'screen':
         return { message: { $case: 'screen', value: screenQuestionCodec.write(message) } }
+      case 'archive':
+        return { message: { $case: 'archive', value: archiveWriteCodec.write(message) } }
       case 'poolKey':
         return { message: { $case: 'poolKey', value: poolKeyQuestionCodec.write(message) } }
       case 'guestPassword':

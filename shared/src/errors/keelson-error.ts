@@ -50,6 +50,13 @@ export type Reason =
   | 'locked'
   | 'node-disconnected'
   | 'newer-records'
+  /** Refusals of a recovery from the nodes' archives; see `replayArchives`. */
+  | 'no-archive'
+  | 'archive-of-other-cluster'
+  | 'wrong-archive-key'
+  | 'damaged-archive'
+  | 'diverged-archives'
+  | 'missing-keeper'
   | 'outcome-unknown'
   | 'too-large'
   | 'uid-mismatch'

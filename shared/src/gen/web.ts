@@ -697,6 +697,11 @@ export const backupCluster: Method<{ readonly includeImages?: boolean }, BackupC
   answer: () => BackupClusterResponseShape,
 }
 
+export const revealArchiveKey: Method<object, RevealArchiveKeyResponse> = {
+  path: '/keelson.v1.ClusterService/RevealArchiveKey',
+  answer: () => RevealArchiveKeyResponseShape,
+}
+
 export const createJoinToken: Method<{ readonly validForSeconds?: number; readonly uses?: number; readonly node?: string; readonly dryRun?: boolean }, CreateJoinTokenResponse> = {
   path: '/keelson.v1.ClusterService/CreateJoinToken',
   answer: () => CreateJoinTokenResponseShape,
@@ -2095,6 +2100,10 @@ export interface ReportViolationsResponse {
 export interface BackupClusterResponse {
   readonly data: string
   readonly resourceVersion: number
+}
+
+export interface RevealArchiveKeyResponse {
+  readonly key: string
 }
 
 export interface CreateJoinTokenResponse {
@@ -5012,6 +5021,7 @@ const ClusterStatusShape: Shape = {
   missingCoordinators: { maybe: [() => CoordinatorMemberShape] },
   failureTolerance: { maybe: () => FailureToleranceShape },
   shutdown: { maybe: () => ClusterShutdownShape },
+  archive: { maybe: () => ArchiveStatusShape },
 }
 
 const ControllerStatusShape: Shape = {
@@ -5077,6 +5087,19 @@ const ClusterShutdownShape: Shape = {
   pending: [''],
 }
 
+const ArchiveStatusShape: Shape = {
+  recoverable: false,
+  problem: '',
+  keepers: [() => ArchiveKeeperShape],
+}
+
+const ArchiveKeeperShape: Shape = {
+  node: '',
+  phase: { after: 'ARCHIVE_KEEPER_PHASE_' },
+  sizeBytes: 0,
+  message: '',
+}
+
 const ForgetCoordinatorResponseShape: Shape = {
 }
 
@@ -5120,6 +5143,10 @@ const ReportViolationsResponseShape: Shape = {
 const BackupClusterResponseShape: Shape = {
   data: '',
   resourceVersion: 0,
+}
+
+const RevealArchiveKeyResponseShape: Shape = {
+  key: '',
 }
 
 const CreateJoinTokenResponseShape: Shape = {

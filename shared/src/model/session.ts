@@ -3,6 +3,8 @@
  * sides see them.
  */
 import type {
+  ArchiveAnswer,
+  ArchiveWrite,
   ConsoleInput,
   ConsoleOutput,
   DesiredDelta,
@@ -38,6 +40,7 @@ export type AgentMessage =
   | ({ readonly type: 'screen' } & ScreenPicture)
   | ({ readonly type: 'poolKey' } & PoolKeyAnswer)
   | ({ readonly type: 'guestPassword' } & GuestPasswordAnswer)
+  | ({ readonly type: 'archive' } & ArchiveAnswer)
 
 /** From coordinator to agent. */
 export type CoordinatorMessage =
@@ -49,6 +52,7 @@ export type CoordinatorMessage =
   | ({ readonly type: 'screen' } & ScreenQuestion)
   | ({ readonly type: 'poolKey' } & PoolKeyQuestion)
   | ({ readonly type: 'guestPassword' } & GuestPasswordQuestion)
+  | ({ readonly type: 'archive' } & ArchiveWrite)
   | ({ readonly type: 'trust' } & TrustNotice)
   | { readonly type: 'coordinators'; readonly addresses: readonly string[] }
 

@@ -20,6 +20,7 @@ import type { UploadStore } from '../../store/uploads/index.ts'
 import { requireReadAccess, requireWriteAccess } from '../authorization.ts'
 import { locateControlPlane } from '../control-plane.ts'
 import { collectFindings } from '../findings.ts'
+import { archiveKeyHandlers } from './archive-key.ts'
 import { backupHandlers } from './backup.ts'
 import { type CertificateApiOptions, certificateHandlers } from './certificates.ts'
 import { changeHandlers } from './changes.ts'
@@ -124,6 +125,7 @@ export function clusterHandlers(
     ...forgetCoordinatorHandlers(current),
     ...heldDeletionHandlers(current),
     ...shutdownHandlers(current),
+    ...archiveKeyHandlers(current),
     ...backupHandlers(current, clock, options.uploads),
     ...certificateHandlers(options),
     ...tokenHandlers(options),

@@ -124,6 +124,7 @@ export const RULES: Readonly<Record<string, TenantMethodRule>> = {
   ConfirmHeldDeletions: 'closed',
   ReportViolations: 'closed',
   BackupCluster: 'closed',
+  RevealArchiveKey: 'closed',
   GetCaBundle: 'open',
   GetCaStatus: 'closed',
   RotateCa: 'closed',

@@ -11,6 +11,8 @@ import { poolEncryptionCodec, storagePoolKindCodec } from './storage_pool.ts'
 import { replicaRoleCodec } from './volume.ts'
 import { snapshotMethodCodec } from './snapshot.ts'
 
+export const archiveActionCodec = to.oneOf<pb.ArchiveAction, model.ArchiveAction>({ 1: 'Append', 2: 'Stage', 3: 'Replace', 4: 'Delete' })
+
 export const intentCodec = to.oneOf<pb.Intent, model.Intent>({ 1: 'Present', 2: 'Absent' })
 
 export const diskTaskTypeCodec = to.oneOf<pb.DiskTaskType, model.DiskTaskType>({ 1: 'Locate', 2: 'Wipe' })
@@ -45,6 +47,24 @@ export const nodeTrustCodec = to.record<pb.NodeTrust, model.NodeTrust>({
 export const trustNoticeCodec = to.record<pb.TrustNotice, model.TrustNotice>({
   wanted: to.required(nodeTrustCodec),
   wantsReport: to.bool,
+})
+
+export const archiveWriteCodec = to.record<pb.ArchiveWrite, model.ArchiveWrite>({
+  id: to.int64,
+  action: archiveActionCodec,
+  frames: to.bytes,
+  offsetBytes: to.int64,
+})
+
+export const archiveAnswerCodec = to.record<pb.ArchiveAnswer, model.ArchiveAnswer>({
+  id: to.int64,
+  refusal: to.text,
+})
+
+export const archiveFileCodec = to.record<pb.ArchiveFile, model.ArchiveFile>({
+  revision: to.int64,
+  checkpointBytes: to.int64,
+  sizeBytes: to.int64,
 })
 
 export const coordinatorAddressesCodec = to.record<pb.CoordinatorAddresses, model.CoordinatorAddresses>({
@@ -135,6 +155,7 @@ export const helloCodec = to.record<pb.Hello, model.Hello>({
   systemDiskProblem: to.optional(systemDiskProblemCodec),
   ledgerPosition: to.optional(sealedPositionCodec),
   archivePosition: to.optional(sealedPositionCodec),
+  archiveFile: to.optional(archiveFileCodec),
 })
 
 export const welcomeCodec = to.record<pb.Welcome, model.Welcome>({

@@ -8,6 +8,9 @@ import { type PoolEncryption, type StoragePoolKind } from './storage_pool.ts'
 import { type ReplicaRole } from './volume.ts'
 import { type SnapshotMethod } from './snapshot.ts'
 
+/** What an ArchiveWrite does. */
+export type ArchiveAction = 'Append' | 'Stage' | 'Replace' | 'Delete'
+
 /** Whether an item should be there. Absence from a document means nothing: only ABSENT removes. */
 export type Intent = 'Present' | 'Absent'
 
@@ -64,6 +67,36 @@ export interface TrustNotice {
   readonly wanted: NodeTrust
   /** Whether to call ReportTrust even if no renewal is needed. */
   readonly wantsReport: boolean
+}
+
+/** A change of the node's archive of the commit log. The agent makes them in order. */
+export interface ArchiveWrite {
+  /** Comes back with the answer. */
+  readonly id: number
+  /** What to do. */
+  readonly action: ArchiveAction
+  /** Whole frames, as docs/reference/archive-format.md defines them. */
+  readonly frames: Uint8Array
+  /** For Stage and Replace, where the frames go in the next log. 0 begins that anew. */
+  readonly offsetBytes: number
+}
+
+/** The outcome of an ArchiveWrite. */
+export interface ArchiveAnswer {
+  /** Of the write. */
+  readonly id: number
+  /** Why it failed; empty if it is durable. */
+  readonly refusal: string
+}
+
+/** The log that a node has. */
+export interface ArchiveFile {
+  /** Store revision at its end. */
+  readonly revision: number
+  /** Size of the checkpoint with which it begins. */
+  readonly checkpointBytes: number
+  /** Its whole size. */
+  readonly sizeBytes: number
 }
 
 /** The coordinators of the cluster. */
@@ -234,6 +267,8 @@ export interface Hello {
   readonly ledgerPosition?: SealedPosition
   /** Of the newest transaction in the node's archive; absent if it keeps none. */
   readonly archivePosition?: SealedPosition
+  /** Absent unless the node has an intact archive, to which transactions can be appended. */
+  readonly archiveFile?: ArchiveFile
 }
 
 /** Answer to Hello. */

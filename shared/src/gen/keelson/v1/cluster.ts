@@ -123,6 +123,74 @@ export function roleToJSON(object: Role): string {
   }
 }
 
+/** How current a node's copy of the commit log is. */
+export const ArchiveKeeperPhase = {
+  /** ARCHIVE_KEEPER_PHASE_UNSPECIFIED - Not set. */
+  ARCHIVE_KEEPER_PHASE_UNSPECIFIED: 0,
+  /** ARCHIVE_KEEPER_PHASE_CURRENT - It has every change, apart from those of the last moment. */
+  ARCHIVE_KEEPER_PHASE_CURRENT: 1,
+  /** ARCHIVE_KEEPER_PHASE_BEHIND - It is receiving a checkpoint, or is too slow. */
+  ARCHIVE_KEEPER_PHASE_BEHIND: 2,
+  /** ARCHIVE_KEEPER_PHASE_FAILED - It cannot store the log. */
+  ARCHIVE_KEEPER_PHASE_FAILED: 3,
+  /** ARCHIVE_KEEPER_PHASE_OFFLINE - It is not connected, or the coordinator gives it no orders. */
+  ARCHIVE_KEEPER_PHASE_OFFLINE: 4,
+  UNRECOGNIZED: -1,
+} as const;
+
+export type ArchiveKeeperPhase = typeof ArchiveKeeperPhase[keyof typeof ArchiveKeeperPhase];
+
+export namespace ArchiveKeeperPhase {
+  export type ARCHIVE_KEEPER_PHASE_UNSPECIFIED = typeof ArchiveKeeperPhase.ARCHIVE_KEEPER_PHASE_UNSPECIFIED;
+  export type ARCHIVE_KEEPER_PHASE_CURRENT = typeof ArchiveKeeperPhase.ARCHIVE_KEEPER_PHASE_CURRENT;
+  export type ARCHIVE_KEEPER_PHASE_BEHIND = typeof ArchiveKeeperPhase.ARCHIVE_KEEPER_PHASE_BEHIND;
+  export type ARCHIVE_KEEPER_PHASE_FAILED = typeof ArchiveKeeperPhase.ARCHIVE_KEEPER_PHASE_FAILED;
+  export type ARCHIVE_KEEPER_PHASE_OFFLINE = typeof ArchiveKeeperPhase.ARCHIVE_KEEPER_PHASE_OFFLINE;
+  export type UNRECOGNIZED = typeof ArchiveKeeperPhase.UNRECOGNIZED;
+}
+
+export function archiveKeeperPhaseFromJSON(object: any): ArchiveKeeperPhase {
+  switch (object) {
+    case 0:
+    case "ARCHIVE_KEEPER_PHASE_UNSPECIFIED":
+      return ArchiveKeeperPhase.ARCHIVE_KEEPER_PHASE_UNSPECIFIED;
+    case 1:
+    case "ARCHIVE_KEEPER_PHASE_CURRENT":
+      return ArchiveKeeperPhase.ARCHIVE_KEEPER_PHASE_CURRENT;
+    case 2:
+    case "ARCHIVE_KEEPER_PHASE_BEHIND":
+      return ArchiveKeeperPhase.ARCHIVE_KEEPER_PHASE_BEHIND;
+    case 3:
+    case "ARCHIVE_KEEPER_PHASE_FAILED":
+      return ArchiveKeeperPhase.ARCHIVE_KEEPER_PHASE_FAILED;
+    case 4:
+    case "ARCHIVE_KEEPER_PHASE_OFFLINE":
+      return ArchiveKeeperPhase.ARCHIVE_KEEPER_PHASE_OFFLINE;
+    case -1:
+    case "UNRECOGNIZED":
+    default:
+      return ArchiveKeeperPhase.UNRECOGNIZED;
+  }
+}
+
+export function archiveKeeperPhaseToJSON(object: ArchiveKeeperPhase): string {
+  switch (object) {
+    case ArchiveKeeperPhase.ARCHIVE_KEEPER_PHASE_UNSPECIFIED:
+      return "ARCHIVE_KEEPER_PHASE_UNSPECIFIED";
+    case ArchiveKeeperPhase.ARCHIVE_KEEPER_PHASE_CURRENT:
+      return "ARCHIVE_KEEPER_PHASE_CURRENT";
+    case ArchiveKeeperPhase.ARCHIVE_KEEPER_PHASE_BEHIND:
+      return "ARCHIVE_KEEPER_PHASE_BEHIND";
+    case ArchiveKeeperPhase.ARCHIVE_KEEPER_PHASE_FAILED:
+      return "ARCHIVE_KEEPER_PHASE_FAILED";
+    case ArchiveKeeperPhase.ARCHIVE_KEEPER_PHASE_OFFLINE:
+      return "ARCHIVE_KEEPER_PHASE_OFFLINE";
+    case ArchiveKeeperPhase.UNRECOGNIZED:
+    default:
+      return "UNRECOGNIZED";
+  }
+}
+
 /** How a part of the cluster responds to a node failure. */
 export const FailureOutcome = {
   /** FAILURE_OUTCOME_UNSPECIFIED - Not set. */
@@ -297,12 +365,38 @@ export interface ClusterStatus {
     | FailureTolerance
     | undefined;
   /** Set between ShutDownCluster and StartCluster. */
-  shutdown?: ClusterShutdown | undefined;
+  shutdown?:
+    | ClusterShutdown
+    | undefined;
+  /** Set by the leader, for users without a tenant. */
+  archive?: ArchiveStatus | undefined;
 }
 
 export interface ClusterStatus_CountsEntry {
   key: string;
   value: bigint;
+}
+
+/** The copies of the commit log that nodes keep, from which a lost store can be recovered. */
+export interface ArchiveStatus {
+  /** Whether a connected node has every change, apart from those of the last moment. */
+  recoverable: boolean;
+  /** Why not; empty if the state is recoverable. */
+  problem: string;
+  /** The nodes that are meant to keep the log, by name. */
+  keepers: ArchiveKeeper[];
+}
+
+/** A node that keeps the commit log. */
+export interface ArchiveKeeper {
+  /** Node name. */
+  node: string;
+  /** How current its log is. */
+  phase: ArchiveKeeperPhase;
+  /** Size of its log; 0 if that is unknown. */
+  sizeBytes: bigint;
+  /** Why it is Failed. */
+  message: string;
 }
 
 /** The progress of a cluster shutdown. */
@@ -676,6 +770,16 @@ export interface BackupClusterRequest {
   includeImages?: boolean | undefined;
 }
 
+/** No fields. */
+export interface RevealArchiveKeyRequest {
+}
+
+/** The key of the state archive. */
+export interface RevealArchiveKeyResponse {
+  /** One line of text. */
+  key: string;
+}
+
 /** A piece of a backup file. */
 export interface BackupClusterResponse {
   /** Bytes to append; at most 1 MiB. */
@@ -792,6 +896,7 @@ function createBaseClusterStatus(): ClusterStatus {
     missingCoordinators: [],
     failureTolerance: undefined,
     shutdown: undefined,
+    archive: undefined,
   };
 }
 
@@ -862,6 +967,9 @@ export const ClusterStatus: MessageFns<ClusterStatus> = {
     }
     if (message.shutdown !== undefined) {
       ClusterShutdown.encode(message.shutdown, writer.uint32(322).fork()).join();
+    }
+    if (message.archive !== undefined) {
+      ArchiveStatus.encode(message.archive, writer.uint32(402).fork()).join();
     }
     return writer;
   },
@@ -1042,6 +1150,14 @@ export const ClusterStatus: MessageFns<ClusterStatus> = {
             message.shutdown = ClusterShutdown.decode(reader, reader.uint32());
             continue;
           }
+          case 50: {
+            if (tag !== 402) {
+              break;
+            }
+
+            message.archive = ArchiveStatus.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1139,6 +1255,7 @@ export const ClusterStatus: MessageFns<ClusterStatus> = {
         ? FailureTolerance.fromJSON(object.failure_tolerance)
         : undefined,
       shutdown: isSet(object.shutdown) ? ClusterShutdown.fromJSON(object.shutdown) : undefined,
+      archive: isSet(object.archive) ? ArchiveStatus.fromJSON(object.archive) : undefined,
     };
   },
 
@@ -1210,6 +1327,9 @@ export const ClusterStatus: MessageFns<ClusterStatus> = {
     if (message.shutdown !== undefined) {
       obj.shutdown = ClusterShutdown.toJSON(message.shutdown);
     }
+    if (message.archive !== undefined) {
+      obj.archive = ArchiveStatus.toJSON(message.archive);
+    }
     return obj;
   },
 
@@ -1253,6 +1373,9 @@ export const ClusterStatus: MessageFns<ClusterStatus> = {
       : undefined;
     message.shutdown = (object.shutdown !== undefined && object.shutdown !== null)
       ? ClusterShutdown.fromPartial(object.shutdown)
+      : undefined;
+    message.archive = (object.archive !== undefined && object.archive !== null)
+      ? ArchiveStatus.fromPartial(object.archive)
       : undefined;
     return message;
   },
@@ -1342,6 +1465,233 @@ export const ClusterStatus_CountsEntry: MessageFns<ClusterStatus_CountsEntry> = 
     const message = createBaseClusterStatus_CountsEntry();
     message.key = object.key ?? "";
     message.value = (object.value !== undefined && object.value !== null) ? BigInt(object.value) : 0n;
+    return message;
+  },
+};
+
+function createBaseArchiveStatus(): ArchiveStatus {
+  return { recoverable: false, problem: "", keepers: [] };
+}
+
+export const ArchiveStatus: MessageFns<ArchiveStatus> = {
+  encode(message: ArchiveStatus, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.recoverable !== false) {
+      writer.uint32(8).bool(message.recoverable);
+    }
+    if (message.problem !== "") {
+      writer.uint32(18).string(message.problem);
+    }
+    for (const v of message.keepers) {
+      ArchiveKeeper.encode(v!, writer.uint32(26).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ArchiveStatus {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseArchiveStatus();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.recoverable = reader.bool();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.problem = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.keepers.push(ArchiveKeeper.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): ArchiveStatus {
+    return {
+      recoverable: isSet(object.recoverable) ? globalThis.Boolean(object.recoverable) : false,
+      problem: isSet(object.problem) ? globalThis.String(object.problem) : "",
+      keepers: globalThis.Array.isArray(object?.keepers)
+        ? object.keepers.map((e: any) => ArchiveKeeper.fromJSON(e))
+        : [],
+    };
+  },
+
+  toJSON(message: ArchiveStatus): unknown {
+    const obj: any = {};
+    if (message.recoverable !== false) {
+      obj.recoverable = message.recoverable;
+    }
+    if (message.problem !== "") {
+      obj.problem = message.problem;
+    }
+    if (message.keepers?.length) {
+      obj.keepers = message.keepers.map((e) => ArchiveKeeper.toJSON(e));
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<ArchiveStatus>, I>>(base?: I): ArchiveStatus {
+    return ArchiveStatus.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ArchiveStatus>, I>>(object: I): ArchiveStatus {
+    const message = createBaseArchiveStatus();
+    message.recoverable = object.recoverable ?? false;
+    message.problem = object.problem ?? "";
+    message.keepers = object.keepers?.map((e) => ArchiveKeeper.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseArchiveKeeper(): ArchiveKeeper {
+  return { node: "", phase: 0, sizeBytes: 0n, message: "" };
+}
+
+export const ArchiveKeeper: MessageFns<ArchiveKeeper> = {
+  encode(message: ArchiveKeeper, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.node !== "") {
+      writer.uint32(10).string(message.node);
+    }
+    if (message.phase !== 0) {
+      writer.uint32(16).int32(message.phase);
+    }
+    if (message.sizeBytes !== 0n) {
+      if (BigInt.asUintN(64, message.sizeBytes) !== message.sizeBytes) {
+        throw new globalThis.Error("value provided for field message.sizeBytes of type uint64 too large");
+      }
+      writer.uint32(24).uint64(message.sizeBytes);
+    }
+    if (message.message !== "") {
+      writer.uint32(34).string(message.message);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ArchiveKeeper {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseArchiveKeeper();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.node = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.phase = reader.int32() as any;
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.sizeBytes = reader.uint64() as bigint;
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.message = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): ArchiveKeeper {
+    return {
+      node: isSet(object.node) ? globalThis.String(object.node) : "",
+      phase: isSet(object.phase) ? archiveKeeperPhaseFromJSON(object.phase) : 0,
+      sizeBytes: isSet(object.sizeBytes)
+        ? BigInt(object.sizeBytes)
+        : isSet(object.size_bytes)
+        ? BigInt(object.size_bytes)
+        : 0n,
+      message: isSet(object.message) ? globalThis.String(object.message) : "",
+    };
+  },
+
+  toJSON(message: ArchiveKeeper): unknown {
+    const obj: any = {};
+    if (message.node !== "") {
+      obj.node = message.node;
+    }
+    if (message.phase !== 0) {
+      obj.phase = archiveKeeperPhaseToJSON(message.phase);
+    }
+    if (message.sizeBytes !== 0n) {
+      obj.sizeBytes = message.sizeBytes.toString();
+    }
+    if (message.message !== "") {
+      obj.message = message.message;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<ArchiveKeeper>, I>>(base?: I): ArchiveKeeper {
+    return ArchiveKeeper.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ArchiveKeeper>, I>>(object: I): ArchiveKeeper {
+    const message = createBaseArchiveKeeper();
+    message.node = object.node ?? "";
+    message.phase = object.phase ?? 0;
+    message.sizeBytes = (object.sizeBytes !== undefined && object.sizeBytes !== null) ? BigInt(object.sizeBytes) : 0n;
+    message.message = object.message ?? "";
     return message;
   },
 };
@@ -5052,6 +5402,125 @@ export const BackupClusterRequest: MessageFns<BackupClusterRequest> = {
   },
 };
 
+function createBaseRevealArchiveKeyRequest(): RevealArchiveKeyRequest {
+  return {};
+}
+
+export const RevealArchiveKeyRequest: MessageFns<RevealArchiveKeyRequest> = {
+  encode(_: RevealArchiveKeyRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RevealArchiveKeyRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRevealArchiveKeyRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(_: any): RevealArchiveKeyRequest {
+    return {};
+  },
+
+  toJSON(_: RevealArchiveKeyRequest): unknown {
+    const obj: any = {};
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<RevealArchiveKeyRequest>, I>>(base?: I): RevealArchiveKeyRequest {
+    return RevealArchiveKeyRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<RevealArchiveKeyRequest>, I>>(_: I): RevealArchiveKeyRequest {
+    const message = createBaseRevealArchiveKeyRequest();
+    return message;
+  },
+};
+
+function createBaseRevealArchiveKeyResponse(): RevealArchiveKeyResponse {
+  return { key: "" };
+}
+
+export const RevealArchiveKeyResponse: MessageFns<RevealArchiveKeyResponse> = {
+  encode(message: RevealArchiveKeyResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.key !== "") {
+      writer.uint32(10).string(message.key);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RevealArchiveKeyResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRevealArchiveKeyResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.key = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): RevealArchiveKeyResponse {
+    return { key: isSet(object.key) ? globalThis.String(object.key) : "" };
+  },
+
+  toJSON(message: RevealArchiveKeyResponse): unknown {
+    const obj: any = {};
+    if (message.key !== "") {
+      obj.key = message.key;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<RevealArchiveKeyResponse>, I>>(base?: I): RevealArchiveKeyResponse {
+    return RevealArchiveKeyResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<RevealArchiveKeyResponse>, I>>(object: I): RevealArchiveKeyResponse {
+    const message = createBaseRevealArchiveKeyResponse();
+    message.key = object.key ?? "";
+    return message;
+  },
+};
+
 function createBaseBackupClusterResponse(): BackupClusterResponse {
   return { data: Buffer.alloc(0), resourceVersion: 0n };
 }
@@ -6243,6 +6712,21 @@ export const ClusterServiceService = {
       Buffer.from(BackupClusterResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): BackupClusterResponse => BackupClusterResponse.decode(value),
   },
+  /**
+   * Returns the key with which the cluster state can be recovered from the nodes' archives. It never
+   * changes, and is as secret as a backup.
+   */
+  revealArchiveKey: {
+    path: "/keelson.v1.ClusterService/RevealArchiveKey" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: RevealArchiveKeyRequest): Buffer =>
+      Buffer.from(RevealArchiveKeyRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): RevealArchiveKeyRequest => RevealArchiveKeyRequest.decode(value),
+    responseSerialize: (value: RevealArchiveKeyResponse): Buffer =>
+      Buffer.from(RevealArchiveKeyResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): RevealArchiveKeyResponse => RevealArchiveKeyResponse.decode(value),
+  },
   /** Creates a token for nodes to join with. */
   createJoinToken: {
     path: "/keelson.v1.ClusterService/CreateJoinToken" as const,
@@ -6459,6 +6943,11 @@ export interface ClusterServiceServer extends UntypedServiceImplementation {
   reportViolations: handleUnaryCall<ReportViolationsRequest, ReportViolationsResponse>;
   /** Streams a consistent backup; the client writes it to a file. */
   backupCluster: handleServerStreamingCall<BackupClusterRequest, BackupClusterResponse>;
+  /**
+   * Returns the key with which the cluster state can be recovered from the nodes' archives. It never
+   * changes, and is as secret as a backup.
+   */
+  revealArchiveKey: handleUnaryCall<RevealArchiveKeyRequest, RevealArchiveKeyResponse>;
   /** Creates a token for nodes to join with. */
   createJoinToken: handleUnaryCall<CreateJoinTokenRequest, CreateJoinTokenResponse>;
   /** Lists join tokens without their secrets. */
@@ -6650,6 +7139,25 @@ export interface ClusterServiceClient extends Client {
     metadata?: Metadata,
     options?: Partial<CallOptions>,
   ): ClientReadableStream<BackupClusterResponse>;
+  /**
+   * Returns the key with which the cluster state can be recovered from the nodes' archives. It never
+   * changes, and is as secret as a backup.
+   */
+  revealArchiveKey(
+    request: RevealArchiveKeyRequest,
+    callback: (error: ServiceError | null, response: RevealArchiveKeyResponse) => void,
+  ): ClientUnaryCall;
+  revealArchiveKey(
+    request: RevealArchiveKeyRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: RevealArchiveKeyResponse) => void,
+  ): ClientUnaryCall;
+  revealArchiveKey(
+    request: RevealArchiveKeyRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: RevealArchiveKeyResponse) => void,
+  ): ClientUnaryCall;
   /** Creates a token for nodes to join with. */
   createJoinToken(
     request: CreateJoinTokenRequest,

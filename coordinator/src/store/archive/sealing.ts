@@ -1,0 +1,99 @@
+/** Encrypts and authenticates the frames of the log with AES-256-GCM, and opens them again. */
+import { createCipheriv, createDecipheriv, createHmac, randomBytes } from 'node:crypto'
+import { encodeFrame, type Frame, type FrameHeader, type LogMark } from '@keelson/shared/archive'
+import type { Position } from '@keelson/shared/model'
+import type { Clock } from '@keelson/shared/runtime'
+import type { ArchiveKey } from './key.ts'
+
+/** The newest format of frames. */
+export const FRAME_VERSION = 1
+
+/** A header in that format. */
+export interface ArchiveHeader extends FrameHeader {
+  /** When the frame was written. */
+  readonly time: number
+  /** The nodes that were meant to keep the log then. */
+  readonly keepers: readonly string[]
+  readonly checkpoint?: {
+    readonly clusterId: string
+    /** Tells a wrong key from an altered frame. */
+    readonly keyId: string
+    /** From 0. */
+    readonly part: number
+    readonly parts: number
+  }
+}
+
+/** A record's key with its text, or with null if it was deleted. A body is JSON of a list. */
+export type Entry = readonly [key: string, value: string | null]
+
+/** Writes the frames of one leader. */
+export interface Sealer {
+  mark(position: Position, revision: number): LogMark
+  sealTransactions(after: LogMark, end: LogMark, entries: readonly Entry[]): Buffer
+  /** Takes the compressed bodies of all parts. */
+  sealCheckpoint(end: LogMark, bodies: readonly Buffer[]): Buffer[]
+}
+
+/** What a leader knows besides the records. */
+export interface SealerOptions {
+  readonly key: ArchiveKey
+  readonly clock: Clock
+  readonly keepers: () => readonly string[]
+  readonly sealPosition: (position: Position) => Omit<LogMark, 'revision'>
+}
+
+const CIPHER = 'aes-256-gcm'
+const NONCE_BYTES = 12
+const TAG_BYTES = 16
+
+/** Creates the sealer of a term. */
+export function createSealer({ clock, keepers, key, sealPosition }: SealerOptions): Sealer {
+  function seal(fields: Pick<ArchiveHeader, 'after' | 'checkpoint' | 'end'>, plain: Buffer) {
+    const whole = { version: FRAME_VERSION, time: clock.now(), keepers: keepers(), ...fields }
+    const header = Buffer.from(JSON.stringify(whole))
+
+    // A counter would repeat after a coordinator's VM was reverted to a snapshot.
+    const nonce = randomBytes(NONCE_BYTES)
+    const cipher = createCipheriv(CIPHER, termKeyOf(key, fields.end), nonce).setAAD(header)
+    const body = [nonce, cipher.update(plain), cipher.final(), cipher.getAuthTag()]
+    return encodeFrame(header, Buffer.concat(body))
+  }
+
+  return {
+    mark: (position, revision) => ({ ...sealPosition(position), revision }),
+    sealTransactions: (after, end, entries) =>
+      seal({ after, end }, Buffer.from(JSON.stringify(entries))),
+    sealCheckpoint(end, bodies) {
+      const common = { clusterId: key.clusterId, keyId: keyIdOf(key), parts: bodies.length }
+      return bodies.map((body, part) => seal({ end, checkpoint: { ...common, part } }, body))
+    },
+  }
+}
+
+/** The plain body; undefined unless a holder of the key wrote this header and this body. */
+export function openFrame(key: ArchiveKey, frame: Frame, end: LogMark): Buffer | undefined {
+  const { body, header } = frame
+  if (body.length < NONCE_BYTES + TAG_BYTES) return undefined
+
+  const decipher = createDecipheriv(CIPHER, termKeyOf(key, end), body.subarray(0, NONCE_BYTES))
+  decipher.setAAD(header).setAuthTag(body.subarray(-TAG_BYTES))
+
+  try {
+    const plain = decipher.update(body.subarray(NONCE_BYTES, -TAG_BYTES))
+    decipher.final()
+    return plain
+  } catch {
+    return undefined
+  }
+}
+
+/** Names a key without revealing it. */
+export function keyIdOf({ secret }: ArchiveKey): string {
+  return createHmac('sha256', secret).update('id').digest('hex').slice(0, 16)
+}
+
+/** Random nonces are safe for 2^32 frames per key, so each term has its own. */
+function termKeyOf({ secret }: ArchiveKey, { term }: Position): Buffer {
+  return createHmac('sha256', secret).update(`term/${term}`).digest()
+}
