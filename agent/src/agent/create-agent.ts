@@ -10,6 +10,7 @@ import type { Logger } from '@keelson/shared/logging'
 import type { Hello, ObservedReplica } from '@keelson/shared/model'
 import {
   type Clock,
+  createKeyedQueue,
   createSteadyClock,
   type LoopStatus,
   type Rng,
@@ -29,6 +30,7 @@ import type { PoolKeys } from '../storage/pools/index.ts'
 import {
   createAliasLinker,
   type DiskTools,
+  handleForeignData,
   type ReconcilerStatus,
   type StepTools,
   type StorageCapabilities,
@@ -167,6 +169,7 @@ export function createAgent(deps: AgentDeps): Agent {
       onError: (err) => log.warn({ err }, 'cannot measure the system disk'),
     })
 
+  const foreignDataQueue = createKeyedQueue(1)
   const content: SessionContent = {
     hello() {
       const { clusterId = '', generation = 0 } = ledger.current() ?? {}
@@ -216,6 +219,13 @@ export function createAgent(deps: AgentDeps): Agent {
       reconciler.trigger()
       return ''
     },
+    // One at a time, so that no listing holds a device open that a deletion is to remove.
+    foreignData: (question) =>
+      foreignDataQueue.run(node, async () => {
+        const answer = await handleForeignData({ ...deps, desired: ledger.current }, question)
+        if (question.deleteUid !== undefined) reconciler.trigger()
+        return answer
+      }),
     ...(deps.consoles && { consoles: deps.consoles }),
     ...(findHolders && {
       async holdersOf(uids) {

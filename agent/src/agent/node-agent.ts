@@ -22,7 +22,7 @@ import { KeelsonError } from '@keelson/shared/errors'
 import { acquireFileLock, type CommandRunner, createLocalRunner } from '@keelson/shared/exec'
 import { openAddressBook } from '@keelson/shared/grpc'
 import type { Logger } from '@keelson/shared/logging'
-import { isTalos } from '@keelson/shared/model'
+import { FOREIGN_DATA_CAPABILITY, isTalos } from '@keelson/shared/model'
 import { WATCHDOG_SERVICE_CAPABILITY } from '@keelson/shared/node-items'
 import { type Clock, createSteadyClock, type Rng } from '@keelson/shared/runtime'
 import { defaultNodeName, type RunOptions } from '../config/index.ts'
@@ -196,6 +196,7 @@ async function assemble(options: RunOptions, deps: NodeAgentDeps): Promise<Agent
     : undefined
 
   const capabilities = facts.capabilities.concat(
+    FOREIGN_DATA_CAPABILITY,
     fencesPods ? KUBEVIRT_WATCHDOG_CAPABILITY : [],
     watchdogService ? WATCHDOG_SERVICE_CAPABILITY : [],
   )

@@ -45,6 +45,7 @@ export const VERBS: Readonly<Record<string, string>> = {
   attach: 'make a volume available on a node',
   detach: 'undo attach',
   clone: 'copy to a new resource',
+  adopt: 'make a resource from data that no record describes',
   restore: 'get data back from a backup or snapshot',
   rollback: 'revert to a snapshot, in place',
   resolve: 'end a split brain',

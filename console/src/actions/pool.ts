@@ -1,4 +1,5 @@
 /** Defines the dialogs that create and manage storage pools. Their rows are named "node/pool". */
+
 import {
   hasUnsavedKey,
   isLocked,
@@ -20,6 +21,7 @@ import { useQuery } from '../data/index.ts'
 import { bytes } from '../format.ts'
 import { cli, linesOf, nameField, optionOf, type UseOptions, type Values } from '../forms/index.ts'
 import type { Action, Managed } from './action.ts'
+import { FOREIGN_VOLUME_ACTIONS } from './foreign-volume.ts'
 import { labelsAction } from './labels.ts'
 
 /** The request fields for "node/pool". */
@@ -128,6 +130,7 @@ export const CREATE_POOL: Action<Managed> = {
 /** Actions on existing pools. */
 export const POOL_ACTIONS: readonly Action<StoragePool>[] = [
   labelsAction('pool'),
+  ...FOREIGN_VOLUME_ACTIONS,
   {
     title: 'Show recovery key',
     appliesTo: hasUnsavedKey,

@@ -65,6 +65,7 @@ function recalledTerm(
       hasDisplays: () => false,
       captureScreen: refuseLater,
       usePoolKey: refuseLater,
+      foreignData: refuseLater,
       setGuestPassword: refuseLater,
       expel: refuse,
       stop: () => undefined,

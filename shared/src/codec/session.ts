@@ -7,6 +7,8 @@ import {
   consoleOutputCodec,
   desiredDeltaCodec,
   desiredStateCodec,
+  foreignDataAnswerCodec,
+  foreignDataQuestionCodec,
   guestPasswordAnswerCodec,
   guestPasswordQuestionCodec,
   heartbeatCodec,
@@ -54,6 +56,11 @@ export const agentMessageCodec: Codec<pb.SessionRequest, AgentMessage> = {
         return { type: 'screen', ...screenPictureCodec.read(message.value, `${path}.screen`) }
       case 'archive':
         return { type: 'archive', ...archiveAnswerCodec.read(message.value, `${path}.archive`) }
+      case 'foreignData':
+        return {
+          type: 'foreignData',
+          ...foreignDataAnswerCodec.read(message.value, `${path}.foreignData`),
+        }
       case 'poolKey':
         return { type: 'poolKey', ...poolKeyAnswerCodec.read(message.value, `${path}.poolKey`) }
       case 'guestPassword':
@@ -85,6 +92,8 @@ export const agentMessageCodec: Codec<pb.SessionRequest, AgentMessage> = {
         return { message: { $case: 'screen', value: screenPictureCodec.write(message) } }
       case 'archive':
         return { message: { $case: 'archive', value: archiveAnswerCodec.write(message) } }
+      case 'foreignData':
+        return { message: { $case: 'foreignData', value: foreignDataAnswerCodec.write(message) } }
       case 'poolKey':
         return { message: { $case: 'poolKey', value: poolKeyAnswerCodec.write(message) } }
       case 'guestPassword':
@@ -118,6 +127,11 @@ export const coordinatorMessageCodec: Codec<pb.SessionResponse, CoordinatorMessa
         return { type: 'screen', ...screenQuestionCodec.read(message.value, `${path}.screen`) }
       case 'archive':
         return { type: 'archive', ...archiveWriteCodec.read(message.value, `${path}.archive`) }
+      case 'foreignData':
+        return {
+          type: 'foreignData',
+          ...foreignDataQuestionCodec.read(message.value, `${path}.foreignData`),
+        }
       case 'poolKey':
         return { type: 'poolKey', ...poolKeyQuestionCodec.read(message.value, `${path}.poolKey`) }
       case 'guestPassword':
@@ -151,6 +165,8 @@ export const coordinatorMessageCodec: Codec<pb.SessionResponse, CoordinatorMessa
         return { message: { $case: 'screen', value: screenQuestionCodec.write(message) } }
       case 'archive':
         return { message: { $case: 'archive', value: archiveWriteCodec.write(message) } }
+      case 'foreignData':
+        return { message: { $case: 'foreignData', value: foreignDataQuestionCodec.write(message) } }
       case 'poolKey':
         return { message: { $case: 'poolKey', value: poolKeyQuestionCodec.write(message) } }
       case 'guestPassword':

@@ -122,7 +122,7 @@ export const planMaintenance: Method<{ readonly names?: readonly string[]; reado
   answer: () => PlanMaintenanceResponseShape,
 }
 
-export const createStoragePool: Method<{ readonly name?: string; readonly spec?: object; readonly labels?: Readonly<Record<string, string>>; readonly dryRun?: boolean; readonly allowUnencrypted?: boolean }, CreateStoragePoolResponse> = {
+export const createStoragePool: Method<{ readonly name?: string; readonly spec?: object; readonly labels?: Readonly<Record<string, string>>; readonly dryRun?: boolean; readonly allowUnencrypted?: boolean; readonly adoptUid?: string }, CreateStoragePoolResponse> = {
   path: '/keelson.v1.StoragePoolService/CreateStoragePool',
   answer: () => CreateStoragePoolResponseShape,
 }
@@ -275,6 +275,21 @@ export const resolveSplitBrain: Method<{ readonly volume?: string; readonly disc
 export const cloneVolume: Method<{ readonly volume?: string; readonly name?: string; readonly sizeBytes?: number; readonly labels?: Readonly<Record<string, string>>; readonly dryRun?: boolean; readonly storageClass?: string; readonly replicas?: number; readonly tenant?: string; readonly kubernetes?: object; readonly expectedUid?: string }, CloneVolumeResponse> = {
   path: '/keelson.v1.VolumeService/CloneVolume',
   answer: () => CloneVolumeResponseShape,
+}
+
+export const listForeignVolumes: Method<object, ListForeignVolumesResponse> = {
+  path: '/keelson.v1.VolumeService/ListForeignVolumes',
+  answer: () => ListForeignVolumesResponseShape,
+}
+
+export const adoptVolume: Method<{ readonly name?: string; readonly source?: string; readonly node?: string; readonly tenant?: string; readonly storageClass?: string; readonly replicas?: number; readonly force?: boolean; readonly dryRun?: boolean }, AdoptVolumeResponse> = {
+  path: '/keelson.v1.VolumeService/AdoptVolume',
+  answer: () => AdoptVolumeResponseShape,
+}
+
+export const deleteForeignVolume: Method<{ readonly source?: string; readonly node?: string; readonly force?: boolean; readonly dryRun?: boolean }, DeleteForeignVolumeResponse> = {
+  path: '/keelson.v1.VolumeService/DeleteForeignVolume',
+  answer: () => DeleteForeignVolumeResponseShape,
 }
 
 export const exportVolume: Method<{ readonly name?: string }, ExportVolumeResponse> = {
@@ -1679,6 +1694,21 @@ export interface ResolveSplitBrainResponse {
 export interface CloneVolumeResponse {
   readonly operation: string
   readonly warning?: string
+}
+
+export interface ListForeignVolumesResponse {
+  readonly foreignVolumes: readonly model.ForeignVolume[]
+  readonly problems: readonly string[]
+}
+
+export interface AdoptVolumeResponse {
+  readonly volume?: model.Volume
+  readonly operation: string
+  readonly copy?: model.ForeignCopy
+}
+
+export interface DeleteForeignVolumeResponse {
+  readonly foreignVolume?: model.ForeignVolume
 }
 
 export interface ExportVolumeResponse {
@@ -4148,6 +4178,41 @@ const ResolveSplitBrainResponseShape: Shape = {
 const CloneVolumeResponseShape: Shape = {
   operation: '',
   warning: { maybe: '' },
+}
+
+const ListForeignVolumesResponseShape: Shape = {
+  foreignVolumes: [() => ForeignVolumeShape],
+  problems: [''],
+}
+
+const ForeignVolumeShape: Shape = {
+  uid: '',
+  name: '',
+  copies: [() => ForeignCopyShape],
+  doubt: '',
+  adoptedAs: '',
+  formerVolume: '',
+}
+
+const ForeignCopyShape: Shape = {
+  node: '',
+  pool: '',
+  sizeBytes: 0,
+  allocatedBytes: 0,
+  age: { after: 'COPY_AGE_' },
+  generation: '',
+  snapshots: 0,
+  holder: '',
+}
+
+const AdoptVolumeResponseShape: Shape = {
+  volume: { maybe: () => VolumeShape },
+  operation: '',
+  copy: { maybe: () => ForeignCopyShape },
+}
+
+const DeleteForeignVolumeResponseShape: Shape = {
+  foreignVolume: { maybe: () => ForeignVolumeShape },
 }
 
 const ExportVolumeResponseShape: Shape = {

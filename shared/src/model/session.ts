@@ -9,6 +9,8 @@ import type {
   ConsoleOutput,
   DesiredDelta,
   DesiredState,
+  ForeignDataAnswer,
+  ForeignDataQuestion,
   GuestPasswordAnswer,
   GuestPasswordQuestion,
   Heartbeat,
@@ -38,6 +40,7 @@ export type AgentMessage =
   | ({ readonly type: 'holders' } & HoldersAnswer)
   | ({ readonly type: 'console' } & ConsoleOutput)
   | ({ readonly type: 'screen' } & ScreenPicture)
+  | ({ readonly type: 'foreignData' } & ForeignDataAnswer)
   | ({ readonly type: 'poolKey' } & PoolKeyAnswer)
   | ({ readonly type: 'guestPassword' } & GuestPasswordAnswer)
   | ({ readonly type: 'archive' } & ArchiveAnswer)
@@ -50,6 +53,7 @@ export type CoordinatorMessage =
   | ({ readonly type: 'holders' } & HoldersQuestion)
   | ({ readonly type: 'console' } & ConsoleInput)
   | ({ readonly type: 'screen' } & ScreenQuestion)
+  | ({ readonly type: 'foreignData' } & ForeignDataQuestion)
   | ({ readonly type: 'poolKey' } & PoolKeyQuestion)
   | ({ readonly type: 'guestPassword' } & GuestPasswordQuestion)
   | ({ readonly type: 'archive' } & ArchiveWrite)

@@ -7,6 +7,8 @@ import type {
   ConsoleInput,
   ConsoleOutput,
   DesiredState,
+  ForeignDataAnswer,
+  ForeignDataQuestion,
   GuestPasswordQuestion,
   HardwareReadings,
   HardwareSection,
@@ -59,6 +61,8 @@ export interface SessionContent {
   holdersOf?(volumeUids: readonly string[]): Promise<readonly string[]>
   /** Returns a pool's recovery key, or unlocks the pool with the given key and returns "". */
   usePoolKey?(question: PoolKeyQuestion): Promise<string>
+  /** Lists the volumes that the desired state lacks, or deletes one of them. Never throws. */
+  foreignData?(question: ForeignDataQuestion): Promise<Omit<ForeignDataAnswer, 'id'>>
   /** VM consoles; absent if the node has none. */
   readonly consoles?: SessionConsoles
 }

@@ -1,11 +1,16 @@
 /**
- * Answers the coordinator's requests for VM screenshots, password resets, pool recovery keys and
- * what holds a volume open. The handlers never throw, and the session does not wait for them.
+ * Answers the coordinator's requests for VM screenshots, password resets, pool recovery keys,
+ * foreign data and what holds a volume open. The handlers never throw, and the session does not
+ * wait for them.
  */
 
 import { errorChain } from '@keelson/shared/errors'
 import type { Logger } from '@keelson/shared/logging'
-import type { GuestPasswordQuestion, PoolKeyQuestion } from '@keelson/shared/model'
+import type {
+  ForeignDataQuestion,
+  GuestPasswordQuestion,
+  PoolKeyQuestion,
+} from '@keelson/shared/model'
 import type { SessionContent } from './content.ts'
 import type { SessionLink } from './transport.ts'
 
@@ -78,4 +83,14 @@ export async function answerGuestPassword(
   } catch (error) {
     await link.send({ ...done, refusal: errorChain(error) }).catch(() => undefined)
   }
+}
+
+/** Lists or deletes foreign volumes, and sends the outcome. */
+export async function answerForeignData(
+  { content }: Responder,
+  link: SessionLink,
+  question: ForeignDataQuestion,
+): Promise<void> {
+  const answer = (await content.foreignData?.(question)) ?? { copies: [], problems: [] }
+  await link.send({ type: 'foreignData', id: question.id, ...answer }).catch(() => undefined)
 }

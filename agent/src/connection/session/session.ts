@@ -16,7 +16,13 @@ import {
 import { type Clock, createSteadyClock, type Rng, type Timer } from '@keelson/shared/runtime'
 import type { SessionContent } from './content.ts'
 import { createOutbox, type Outbox } from './outbox.ts'
-import { answerGuestPassword, answerPoolKey, sendHolders, sendScreenshot } from './requests.ts'
+import {
+  answerForeignData,
+  answerGuestPassword,
+  answerPoolKey,
+  sendHolders,
+  sendScreenshot,
+} from './requests.ts'
 import {
   type ConnectionLimits,
   type ConnectionState,
@@ -169,6 +175,8 @@ export function startSession(options: SessionOptions): Session {
         void sendScreenshot(options, link, message.id, message.machineUid)
       } else if (message.type === 'poolKey') {
         void answerPoolKey(options, link, message)
+      } else if (message.type === 'foreignData') {
+        void answerForeignData(options, link, message)
       } else if (message.type === 'guestPassword') {
         void answerGuestPassword(options, link, message)
       } else {

@@ -51,6 +51,7 @@ export function createStorageByKind(
     ensureVolume: async (pool, volume, options) =>
       driverFor(pool).ensureVolume(pool, volume, options),
     removeVolume: async (pool, uid, options) => driverFor(pool).removeVolume(pool, uid, options),
+    readVolume: async (pool, uid, read) => driverFor(pool).readVolume?.(pool, uid, read),
     createSnapshot: async (pool, snapshot, options) =>
       driverFor(pool).createSnapshot(pool, snapshot, options),
     readSnapshot: async (pool, uid, read) => driverFor(pool).readSnapshot(pool, uid, read),

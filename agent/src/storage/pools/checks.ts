@@ -137,3 +137,13 @@ export function vanishedPoolError(pool: PoolConfig): KeelsonError {
     ],
   })
 }
+
+/** The error for a volume that is not in its pool. */
+export function missingVolumeError(pool: PoolConfig, uid: string): KeelsonError {
+  return new KeelsonError('NOT_FOUND', `volume ${uid} is not in pool ${pool.name}`)
+}
+
+/** Whether storage that is marked with this pool UID and cluster ID belongs to the pool. */
+export function isOwnedBy(pool: PoolConfig, uid?: string, clusterId?: string): boolean {
+  return uid === pool.uid && (pool.adopted === true || clusterId === pool.clusterId)
+}

@@ -50,10 +50,10 @@ export function driverContext(options: DriverOptions): DriverContext {
 
 /** The StorageDriver methods as functions that take a context first, and no optional arguments. */
 type DriverOperations<Context> = {
-  readonly [Call in keyof StorageDriver]: (
+  readonly [Call in keyof StorageDriver]-?: (
     context: Context,
-    ...args: Required<Parameters<StorageDriver[Call]>>
-  ) => ReturnType<StorageDriver[Call]>
+    ...args: Required<Parameters<Required<StorageDriver>[Call]>>
+  ) => ReturnType<Required<StorageDriver>[Call]>
 }
 
 /** Builds a driver from its operations, and names the failed operation in system errors. */
@@ -80,6 +80,8 @@ export function assembleStorageDriver<Context>(
       wrapSystemErrors(`remove volume ${uid}`, () =>
         operations.removeVolume(context, pool, uid, options),
       ),
+    readVolume: (pool, uid, read) =>
+      wrapSystemErrors(`read volume ${uid}`, () => operations.readVolume(context, pool, uid, read)),
     createSnapshot: (pool, snapshot, options = {}) =>
       wrapSystemErrors(`create snapshot ${snapshot.name}`, () =>
         operations.createSnapshot(context, pool, snapshot, options),

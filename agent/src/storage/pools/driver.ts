@@ -45,6 +45,8 @@ export interface PoolConfig {
   readonly encryption?: PoolEncryption
   /** The coordinator has seen the pool, so it is never created, even by a reinstalled node. */
   readonly provisioned?: boolean
+  /** An administrator has taken the pool over by its UID, so its storage may name any cluster. */
+  readonly adopted?: boolean
 }
 
 /** The observed state of a pool. */
@@ -210,6 +212,12 @@ export interface StorageDriver {
    * FAILED_PRECONDITION, reason `in-use`, with the holders in the details.
    */
   removeVolume(pool: PoolConfig, uid: string, options?: CallOptions): Promise<void>
+
+  /**
+   * Calls `read` with the file or device of a volume that is not in the desired state, without
+   * linking or changing it. Throws NOT_FOUND. Absent where volumes hold no bytes.
+   */
+  readVolume?(pool: PoolConfig, uid: string, read: (path: string) => Promise<void>): Promise<void>
 
   /**
    * Takes a crash-consistent snapshot at some point between call and return. Throws NOT_FOUND if

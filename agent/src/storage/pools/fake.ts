@@ -12,6 +12,7 @@ import {
   checkSource,
   checkUid,
   checkVolume,
+  isOwnedBy,
   lostVolumeError,
   missingSnapshotError,
   requireSameSnapshot,
@@ -329,7 +330,7 @@ function openPool(context: FakeContext, config: PoolConfig): FakePool {
   if (pool === undefined) throw vanishedPoolError(config)
 
   const { uid, clusterId, name, kind } = pool.config
-  if (uid === config.uid && clusterId === config.clusterId && kind === config.kind) return pool
+  if (isOwnedBy(config, uid, clusterId) && kind === config.kind) return pool
 
   const problem = `pool directory ${config.path} belongs to pool ${name} (${uid}) of cluster ${clusterId}`
   throw new KeelsonError('FAILED_PRECONDITION', problem)

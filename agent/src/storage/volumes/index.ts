@@ -2,6 +2,7 @@
 export * from './aliases.ts'
 export * from './disk-tasks.ts'
 export * from './executor.ts'
+export * from './foreign-data.ts'
 export * from './io-suspension.ts'
 export * from './observed-items.ts'
 export * from './perform.ts'

@@ -85,6 +85,10 @@ function planCreation(
     return minimalPlan(snapshot, 'Failed', `its pool ${pool.name} is being removed`)
   }
 
+  if (snapshot.ofForeignData && listing.volumes.has(snapshot.volumeUid)) {
+    return planTaking(snapshot, pool)
+  }
+
   const replica = desired.replicas.find(({ volumeUid }) => volumeUid === snapshot.volumeUid)
   if (replica === undefined || replica.intent === 'Absent') {
     return minimalPlan(snapshot, 'Failed', `its volume ${snapshot.volumeUid} is not on this node`)
@@ -94,8 +98,7 @@ function planCreation(
     return minimalPlan(snapshot, 'Pending', `waiting for volume ${replica.volume}`)
   }
 
-  const { uid, name, volumeUid } = snapshot
-  const resource = replication?.list()?.get(volumeUid)
+  const resource = replication?.list()?.get(snapshot.volumeUid)
   const primaryNode =
     resource?.role === 'Primary'
       ? desired.node
@@ -110,6 +113,14 @@ function planCreation(
     )
   }
 
+  return planTaking(snapshot, pool)
+}
+
+function planTaking(
+  snapshot: DesiredSnapshot,
+  pool: PoolConfig,
+): StorageItemPlan<ObservedSnapshot> {
+  const { uid, name, volumeUid } = snapshot
   const item = keyOf(snapshot)
   const reason = 'it does not exist yet'
   return {

@@ -50,6 +50,7 @@ export const create = defineVerb({
     encrypted: toggle('encrypt the disks with LUKS2, unlocked by the TPM; prints a recovery key'),
     tang: texts('url=thumbprint', 'unlock with this Tang server instead; may be repeated'),
     allowUnencrypted: toggle('replace a drained or lost encrypted pool with a plain one'),
+    adopt: text('uid', 'take over the existing pool with this UID, with its data'),
     wipe: toggle('wipe the disks first, after confirmation'),
     yes: toggle('skip the confirmation prompt'),
     overcommit: decimal('factor', 'overcommit ratio of a thin pool (default: 1, none)', [1, 100]),
@@ -85,6 +86,7 @@ export const create = defineVerb({
         encryption,
       },
       labels: { ...flags.label },
+      adoptUid: flags.adopt,
       allowUnencrypted: flags.allowUnencrypted || undefined,
       dryRun,
     }

@@ -5,12 +5,13 @@ import {
   StoragePoolServiceService,
   UpdateNodeRequest,
 } from '@keelson/shared/api'
-import { ifFound } from '@keelson/shared/errors'
+import { ifFound, KeelsonError } from '@keelson/shared/errors'
 import {
   AGENT_MACHINE,
   type DrbdChoice,
   deliverAgent,
   EMULATION_LABEL,
+  findExistingPools,
   installSoftware,
   type PackedAgent,
   type Planned,
@@ -88,7 +89,9 @@ export async function joinServer(
     )
   }
 
-  if (plan.disks.length > 0 || plan.poolDirectory !== '') {
+  if (plan.adoptsPools) {
+    await adoptPools(session, server)
+  } else if (plan.disks.length > 0 || plan.poolDirectory !== '') {
     await createPool(session, server, wipesDisks(server, options.answers))
   }
 
@@ -132,6 +135,28 @@ async function enroll(
   // The agent's log belongs in the status line here.
   const progress = { ...session.progress, note: session.progress.show }
   await runEnrollment({ ...session, progress }, host, { node: name, steps, survey }, installation)
+}
+
+async function adoptPools(
+  session: Session,
+  { host, name: node, plan }: Planned<Server>,
+): Promise<void> {
+  const pools = await findExistingPools(host, plan.poolDirectory)
+  if (pools.length === 0) {
+    throw new KeelsonError('FAILED_PRECONDITION', `${node} has no pool to adopt`, {
+      details: ['connect its disks or mount its --pool-directory, and repeat the command'],
+    })
+  }
+
+  const client = await session.client()
+  for (const { kind, name, path, uid } of pools) {
+    session.progress.note(`adopting the pool ${name}`)
+
+    const spec = { node, kind: poolKindValue(kind), path }
+    const request = CreateStoragePoolRequest.fromPartial({ name, spec, adoptUid: uid })
+    const { storagePool } = await client.call(StoragePoolServiceService.createStoragePool, request)
+    await waitForPool(session, storagePool!, 'ready')
+  }
 }
 
 async function createPool(

@@ -3,11 +3,13 @@
 import { VolumeServiceService } from '@keelson/shared/api'
 import { defineNoun, metricsVerbs, protectionVerbs } from '../../noun/index.ts'
 import { explainVolume } from '../placement/explain.ts'
+import { adopt } from './adopt.ts'
 import { attach, detach } from './attach.ts'
 import { clone } from './clone.ts'
 import { create } from './create.ts'
 import { volumeDefinition } from './definition.ts'
 import { exportVolume } from './export.ts'
+import { foreign } from './foreign.ts'
 import { migrate } from './migrate.ts'
 import { replica } from './replica/index.ts'
 import { resize } from './resize.ts'
@@ -31,6 +33,8 @@ export const volume = defineNoun('manage block volumes and their replicas', volu
   detach,
   resize,
   clone,
+  adopt,
+  foreign,
   exportVolume,
   migrate,
   replica,

@@ -35,6 +35,7 @@ export const loginFlags = {
 export const serverFlags = {
   disks: texts('[node:]device|blank', 'disks for the pool, or all blank ones; may be repeated'),
   wipe: toggle('destroy the data on the disks that --disks names'),
+  adoptPools: toggle('keep the pools of a lost cluster, on each server without --disks'),
   poolDirectory: valueFlag(
     'path',
     'directory for the pool of servers without a data disk',

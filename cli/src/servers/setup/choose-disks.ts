@@ -20,7 +20,7 @@ export async function askForDisks<A extends ServerAnswers>(
   const fresh = servers.filter(({ survey }) => !survey.record)
   const isAnswered = answers.disks.length > 0 || answers.poolDirectory || answers.wipe
   const allHaveDisks = fresh.every((server) => blankDisksOf(server).length > 0)
-  if (!session.terminal.ask || isAnswered || allHaveDisks) return answers
+  if (!session.terminal.ask || isAnswered || answers.adoptPools || allHaveDisks) return answers
 
   const disks: string[] = []
   let poolDirectory: string | undefined
@@ -48,6 +48,10 @@ async function askForPool(session: Session, server: SurveyedServer): Promise<str
   const { ask, stderr } = session.terminal
   stderr.write(`${server.name} has no blank internal disk. Its disks:\n`)
   for (const disk of server.survey.disks) stderr.write(`  ${describeDisk(disk)}\n`)
+
+  if (server.survey.disks.some((disk) => contentOf(disk) === 'LVM2_member')) {
+    stderr.write('To keep the pool of a lost cluster, repeat the command with --adopt-pools.\n')
+  }
 
   for (;;) {
     const reply = (await ask?.('Disks for its pool, or a directory such as /srv/pool: '))?.trim()

@@ -112,7 +112,8 @@ export function planServer(
   }
 
   const address = chooseAddress(server, answers.clusterNetwork, report)
-  const disks = needsPool ? chooseDisks(server, answers, report) : []
+  const adoptsPools = needsPool && answers.adoptPools && namedDevices(answers, name).length === 0
+  const disks = needsPool && !adoptsPools ? chooseDisks(server, answers, report) : []
   return {
     name,
     role,
@@ -122,6 +123,7 @@ export function planServer(
       : address,
     disks,
     poolDirectory: needsPool && disks.length === 0 ? (answers.poolDirectory ?? '') : '',
+    ...(adoptsPools && { adoptsPools }),
     labels,
   }
 }
@@ -224,5 +226,8 @@ export function whyUnusable(disk: DiskFacts, wipe: boolean): string {
     return `has partitions (${content}); remove them with wipefs --all, then pass --wipe`
   }
 
-  return content && !wipe ? `is not blank (${content}); pass --wipe to destroy its data` : ''
+  if (!content || wipe) return ''
+
+  const keep = content === 'LVM2_member' ? ', or --adopt-pools to keep a Keelson pool' : ''
+  return `is not blank (${content}); pass --wipe to destroy its data${keep}`
 }

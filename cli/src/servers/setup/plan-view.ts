@@ -43,7 +43,7 @@ function poolText(server: Planned): string {
     return `${disk.name} (${size(disk.sizeBytes)}, ${fate})`
   })
 
-  return disks.join(', ') || plan.poolDirectory
+  return plan.adoptsPools ? 'existing' : disks.join(', ') || plan.poolDirectory
 }
 
 function uplinkText(uplink: Uplink): string {

@@ -24,6 +24,8 @@ export interface ServerPlan {
   readonly disks: readonly string[]
   /** Empty unless the pool is in a directory. */
   readonly poolDirectory: string
+  /** The server's existing pools are taken over, and none is created. */
+  readonly adoptsPools?: true
   readonly labels: Readonly<Record<string, string>>
 }
 

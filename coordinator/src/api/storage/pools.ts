@@ -27,8 +27,8 @@ export function poolHandlers(
       const { actor, term } = authorizeMutation(current, context)
       const spec = required(poolSpecCodec).read(request.spec, 'spec')
       const command = createPoolCommand(term.admission, actor, request, spec)
-      const { allowUnencrypted = false } = request
-      const committed = await term.pipeline.submit({ ...command, allowUnencrypted })
+      const { adoptUid, allowUnencrypted = false } = request
+      const committed = await term.pipeline.submit({ ...command, adoptUid, allowUnencrypted })
       const { diskPlans = [], name } = committed.outcome
       return {
         storagePool: presentCommitted(term, pools, name, committed),

@@ -21,6 +21,7 @@ import { reportOf } from '../present.ts'
 import { presentCommitted, presentRecord, resourceHandlers } from '../resource.ts'
 import type { CurrentTerm } from '../term.ts'
 import { refuseInUse, whyVolumeBusy } from '../volume-in-use.ts'
+import { foreignVolumeHandlers } from './foreign-volumes.ts'
 
 /** VolumeService. */
 export function volumeHandlers(current: CurrentTerm): ServiceHandlers<typeof VolumeServiceService> {
@@ -94,6 +95,7 @@ export function volumeHandlers(current: CurrentTerm): ServiceHandlers<typeof Vol
       return { volume: presentRecord(term, volumes, record('volume', name) ?? before) }
     },
 
+    ...foreignVolumeHandlers(current),
     ...replicaHandlers(current),
     ...attachmentHandlers(current),
   }

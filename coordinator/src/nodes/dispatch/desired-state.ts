@@ -12,6 +12,7 @@ import {
   type Intent,
   isClearingForRollback,
   isDiskful,
+  isPoolAdopted,
   isRetired,
   type Replica,
   sourceOf,
@@ -133,6 +134,7 @@ function desiredPools(state: StateView, node: string): DesiredPool[] {
       ...(disks && !encryption && { disks }),
       ...(wipe !== undefined && !wiped.includes(meta.uid) && { wipe }),
       ...(wasPoolProvisioned(status) && { provisioned: true }),
+      ...(isPoolAdopted(status) && { adopted: true }),
     }
     if (!encryption) return pool
 
@@ -248,6 +250,8 @@ function desiredSnapshots(state: StateView, node: string): DesiredState['snapsho
       intent: (isGoing ? 'Absent' : 'Present') satisfies Intent,
       provisioned: wasTaken(replica),
       ...(isShared && !volume.status.attachments?.length && { quiet: true }),
+      // Only an adopted volume is created from a snapshot of its own record.
+      ...(volume.spec.sourceSnapshot === name && { ofForeignData: true }),
     }
   })
 }

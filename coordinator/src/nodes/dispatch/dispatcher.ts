@@ -14,6 +14,11 @@ import { createAgentRequests } from './agent-requests.ts'
 import { type Console, type ConsoleKind, createConsoles } from './consoles.ts'
 import { createDesiredStateSender } from './desired-state-sender.ts'
 import type { SyncFault } from './faults.ts'
+import {
+  createForeignDataRequests,
+  type ForeignData,
+  type ForeignDataRequest,
+} from './foreign-data.ts'
 import { createGuestPasswordRequests, type GuestPasswordRequest } from './guest-passwords.ts'
 import { askForHolders, HOLDERS_TIMEOUT_MS } from './holders.ts'
 import { createPoolKeyRequests, type PoolKeyRequest } from './pool-keys.ts'
@@ -58,6 +63,8 @@ export interface Dispatcher {
   captureScreen(node: string, vmUid: string): Promise<Uint8Array>
   /** Gets or uses a pool's recovery key; raises as `PoolKeyRequests.ask`. */
   usePoolKey(node: string, request: PoolKeyRequest): Promise<string>
+  /** Lists a node's foreign volumes, or deletes one of them. */
+  foreignData(node: string, request: ForeignDataRequest): Promise<ForeignData>
   /** Sets a password in a guest; raises as `GuestPasswordRequests.ask`. */
   setGuestPassword(node: string, request: GuestPasswordRequest): Promise<void>
   /** Closes the session of a node that was marked offline, so it reconnects with a full report. */
@@ -80,6 +87,7 @@ export function createDispatcher(options: DispatcherOptions): Dispatcher {
   const holders = createAgentRequests<readonly string[]>(clock, HOLDERS_TIMEOUT_MS)
   const screens = createScreenshotRequests(clock)
   const poolKeys = createPoolKeyRequests(clock)
+  const foreignData = createForeignDataRequests(clock)
   const passwords = createGuestPasswordRequests(clock)
   const consoles = createConsoles()
   const documents = createDesiredStateSender(pipeline, clock, sessions)
@@ -126,6 +134,8 @@ export function createDispatcher(options: DispatcherOptions): Dispatcher {
         return screens.answered(message)
       case 'poolKey':
         return poolKeys.answered(session, message)
+      case 'foreignData':
+        return foreignData.answered(session, message)
       case 'guestPassword':
         return passwords.answered(session, message)
       case 'console':
@@ -158,6 +168,7 @@ export function createDispatcher(options: DispatcherOptions): Dispatcher {
     hasDisplays: (node) => canOpen(sessions.get(node), 'display'),
     captureScreen: (node, vmUid) => screens.capture(sessions.get(node), vmUid),
     usePoolKey: (node, request) => poolKeys.ask(sessions.get(node), request),
+    foreignData: (node, request) => foreignData.ask(sessions.get(node), request),
     setGuestPassword: (node, request) => passwords.ask(sessions.get(node), request),
     presence: (node) => presenceOf(sessions.get(node), door.arrivedAt(node), clock),
     expel: (node) => expel(sessions.get(node)),

@@ -7,6 +7,7 @@ import type {
   Hello,
   ObservedReplica,
 } from '@keelson/shared/model'
+import { FOREIGN_DATA_CAPABILITY } from '@keelson/shared/model'
 import type { Timer } from '@keelson/shared/runtime'
 import type { SentDesiredState } from './desired-state-cache.ts'
 import type { SessionFaults } from './faults.ts'
@@ -56,6 +57,7 @@ export interface Session {
   readonly opensSsh: boolean
   readonly capturesScreens: boolean
   readonly setsGuestPasswords: boolean
+  readonly tellsForeignData: boolean
   /** The last desired state sent, cached while another may follow soon. */
   sent: SentDesiredState | undefined
   readonly faults: SessionFaults
@@ -92,6 +94,7 @@ export function newSession(
     opensDisplays: hello.opensDisplays === true,
     opensSsh: hello.opensSsh === true,
     capturesScreens: hello.capturesScreens === true,
+    tellsForeignData: hello.capabilities.includes(FOREIGN_DATA_CAPABILITY),
     setsGuestPasswords: hello.setsGuestPasswords === true,
     sent: undefined,
     sentGeneration: 0,

@@ -189,6 +189,7 @@ export const desiredPoolCodec = to.record<pb.DesiredPool, model.DesiredPool>({
   wipe: to.unless(false, to.bool),
   encrypted: to.optional(encryptedPoolCodec),
   provisioned: to.optional(to.bool),
+  adopted: to.optional(to.bool),
 })
 
 export const desiredPeerCodec = to.record<pb.DesiredPeer, model.DesiredPeer>({
@@ -249,6 +250,7 @@ export const desiredSnapshotCodec = to.record<pb.DesiredSnapshot, model.DesiredS
   intent: intentCodec,
   provisioned: to.bool,
   quiet: to.optional(to.bool),
+  ofForeignData: to.optional(to.bool),
 })
 
 export const desiredHoldCodec = to.record<pb.DesiredHold, model.DesiredHold>({
@@ -330,6 +332,38 @@ export const poolKeyAnswerCodec = to.record<pb.PoolKeyAnswer, model.PoolKeyAnswe
   id: to.int64,
   recoveryKey: to.text,
   refusal: to.text,
+})
+
+export const foreignDataQuestionCodec = to.record<pb.ForeignDataQuestion, model.ForeignDataQuestion>({
+  id: to.int64,
+  deleteUid: to.optional(to.text),
+})
+
+export const dataGenerationCodec = to.record<pb.DataGeneration, model.DataGeneration>({
+  current: to.text,
+  ancestors: to.texts,
+  consistent: to.bool,
+  outdated: to.bool,
+  wasPrimary: to.bool,
+  replicas: to.number,
+})
+
+export const foundCopyCodec = to.record<pb.FoundCopy, model.FoundCopy>({
+  uid: to.text,
+  name: to.text,
+  poolUid: to.text,
+  sizeBytes: to.int64,
+  allocatedBytes: to.int64,
+  snapshots: to.number,
+  holdsName: to.bool,
+  holder: to.text,
+  generation: to.optional(dataGenerationCodec),
+})
+
+export const foreignDataAnswerCodec = to.record<pb.ForeignDataAnswer, model.ForeignDataAnswer>({
+  id: to.int64,
+  copies: to.list(foundCopyCodec),
+  problems: to.texts,
 })
 
 export const observedPoolCodec = to.record<pb.ObservedPool, model.ObservedPool>({

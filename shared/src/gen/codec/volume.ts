@@ -14,6 +14,8 @@ export const replicaPhaseCodec = to.oneOf<pb.ReplicaPhase, model.ReplicaPhase>({
 
 export const soleCopyStageCodec = to.oneOf<pb.SoleCopyStage, model.SoleCopyStage>({ 1: 'Alone', 2: 'Ending', 3: 'Guarded' })
 
+export const copyAgeCodec = to.oneOf<pb.CopyAge, model.CopyAge>({ 1: 'Newest', 2: 'Older', 3: 'Undecided', 4: 'Inconsistent' })
+
 export const volumeSpecCodec = to.record<pb.VolumeSpec, model.VolumeSpec>({
   sizeBytes: to.int64,
   storageClass: to.text,
@@ -105,4 +107,24 @@ export const volumeCodec = to.record<pb.Volume, model.Volume>({
   meta: to.required(objectMetaCodec),
   spec: to.required(volumeSpecCodec),
   status: to.required(volumeStatusCodec),
+})
+
+export const foreignCopyCodec = to.record<pb.ForeignCopy, model.ForeignCopy>({
+  node: to.text,
+  pool: to.text,
+  sizeBytes: to.int64,
+  allocatedBytes: to.int64,
+  age: copyAgeCodec,
+  generation: to.text,
+  snapshots: to.number,
+  holder: to.text,
+})
+
+export const foreignVolumeCodec = to.record<pb.ForeignVolume, model.ForeignVolume>({
+  uid: to.text,
+  name: to.text,
+  copies: to.list(foreignCopyCodec),
+  doubt: to.text,
+  adoptedAs: to.text,
+  formerVolume: to.text,
 })

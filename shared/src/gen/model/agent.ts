@@ -340,6 +340,8 @@ export interface DesiredPool {
    * created again.
    */
   readonly provisioned?: boolean
+  /** The pool was created by another cluster, whose ID is still on its storage. */
+  readonly adopted?: boolean
 }
 
 /** Another host with a replica of the volume. */
@@ -467,6 +469,8 @@ export interface DesiredSnapshot {
    * yet, and others take their part of the moment only when it is not primary any more.
    */
   readonly quiet?: boolean
+  /** Its volume is foreign data that is being adopted, and is not in the desired state. */
+  readonly ofForeignData?: boolean
 }
 
 /** Writes to hold back, so that several hosts can take snapshots of one moment. */
@@ -622,6 +626,62 @@ export interface PoolKeyAnswer {
   readonly recoveryKey: string
   /** Why the request failed; empty on success. */
   readonly refusal: string
+}
+
+/** Asks for the volumes in the node's pools that its desired state lacks, or deletes one of them. */
+export interface ForeignDataQuestion {
+  /** Comes back with the answer. */
+  readonly id: number
+  /** UUID of the volume to delete, with its snapshots; absent only asks. */
+  readonly deleteUid?: string
+}
+
+/** What DRBD's metadata says about the age of a copy. UUIDs are hexadecimal, without the role bit. */
+export interface DataGeneration {
+  /** The current UUID. */
+  readonly current: string
+  /** The bitmap and history UUIDs, which name the generations that this one follows. */
+  readonly ancestors: readonly string[]
+  /** False if a resync to it was not finished. */
+  readonly consistent: boolean
+  /** DRBD knew that a peer had newer data. */
+  readonly outdated: boolean
+  /** The node was Primary when it stopped. */
+  readonly wasPrimary: boolean
+  /** Number of replicas that the metadata tracks, with this one. */
+  readonly replicas: number
+}
+
+/** A volume in a pool that the desired state lacks. */
+export interface FoundCopy {
+  /** UUID under which the data is stored. */
+  readonly uid: string
+  /** Name under which the data is stored. */
+  readonly name: string
+  /** UUID of the pool. */
+  readonly poolUid: string
+  /** Size of the data, without DRBD's metadata. */
+  readonly sizeBytes: number
+  /** Space that it takes in the pool. */
+  readonly allocatedBytes: number
+  /** Number of its snapshots in the pool. */
+  readonly snapshots: number
+  /** Its device link or DRBD resource exists, so its name is taken on the node. */
+  readonly holdsName: boolean
+  /** What has its device open; empty for nothing. */
+  readonly holder: string
+  /** Absent if it has no DRBD metadata. */
+  readonly generation?: DataGeneration
+}
+
+/** The outcome of a ForeignDataQuestion. */
+export interface ForeignDataAnswer {
+  /** Of the question. */
+  readonly id: number
+  /** Empty after a deletion. */
+  readonly copies: readonly FoundCopy[]
+  /** What could not be read or deleted, one sentence each. */
+  readonly problems: readonly string[]
 }
 
 /** How a pool fares. */

@@ -156,6 +156,7 @@ export const MAX_ITEMS = {
 /** The resource type that a field names. */
 export const FIELD_REFERENCES = {
   AddReplicaRequest: {"volume":"Volume"},
+  AdoptVolumeRequest: {"name":"Volume","storageClass":"StorageClass"},
   AssignBackupRequest: {"name":"Backup","tenant":"Tenant"},
   AttachVolumeRequest: {"volume":"Volume"},
   BackupDisk: {"volume":"Volume"},

@@ -15,6 +15,9 @@ export type ReplicaPhase = 'Pending' | 'Ready' | 'Failed' | 'Unknown' | 'Deletin
 /** How far a sole copy is from being replicated again. */
 export type SoleCopyStage = 'Alone' | 'Ending' | 'Guarded'
 
+/** How a copy of a foreign volume compares with the other copies that were found. */
+export type CopyAge = 'Newest' | 'Older' | 'Undecided' | 'Inconsistent'
+
 /** Desired state of a volume. */
 export interface VolumeSpec {
   /** Usable size in bytes, a multiple of 4096. */
@@ -193,4 +196,40 @@ export interface Volume {
   readonly spec: VolumeSpec
   /** Placement and observed state. */
   readonly status: VolumeStatus
+}
+
+/** One node's copy of a foreign volume. */
+export interface ForeignCopy {
+  /** Name of the node. */
+  readonly node: string
+  /** Name of the pool. */
+  readonly pool: string
+  /** Size of the data in bytes. */
+  readonly sizeBytes: number
+  /** Bytes that it takes in the pool. */
+  readonly allocatedBytes: number
+  /** How it compares with the other copies. */
+  readonly age: CopyAge
+  /** DRBD's current UUID; empty for an unreplicated volume. */
+  readonly generation: string
+  /** Number of its snapshots in the pool. */
+  readonly snapshots: number
+  /** What has its device open; empty for nothing. */
+  readonly holder: string
+}
+
+/** Volume data in the pools that no record describes. */
+export interface ForeignVolume {
+  /** UUID under which the data is stored. */
+  readonly uid: string
+  /** Name under which the data is stored. A tenant's volume is called TENANT--NAME. */
+  readonly name: string
+  /** The best copy is first. */
+  readonly copies: readonly ForeignCopy[]
+  /** Why copies are undecided; empty if none is. */
+  readonly doubt: string
+  /** The volume that was adopted from it; empty for none. */
+  readonly adoptedAs: string
+  /** The volume that a restore has left without this data; empty for none. */
+  readonly formerVolume: string
 }

@@ -69,9 +69,20 @@ export function describeUnlocking({ tang, tpm }: PoolEncryption): string {
 }
 
 /** Whether the pool has ever been Ready: only then does it have a size, which it keeps. */
-export function wasPoolProvisioned({ totalBytes }: StoragePool['status']): boolean {
-  return totalBytes > 0
+export function wasPoolProvisioned(status: StoragePool['status']): boolean {
+  return status.totalBytes > 0 || isPoolAdopted(status)
 }
+
+/** The condition of a pool that existed before its record. */
+export const POOL_ADOPTED = 'Adopted'
+
+/** Whether the pool was taken over with its data, possibly from another cluster. */
+export function isPoolAdopted({ conditions }: StoragePool['status']): boolean {
+  return conditions.some(({ type }) => type === POOL_ADOPTED)
+}
+
+/** The agent lists and deletes the volumes that its desired state lacks. */
+export const FOREIGN_DATA_CAPABILITY = 'foreign-data'
 
 /** The share of a thin pool that is never provisioned. It covers metadata, and late reports. */
 export const POOL_RESERVE_PERCENT = 5

@@ -23,6 +23,19 @@ export function describePools(current: StorageTestContext): void {
         orphans: [],
       })
     })
+    it('serves a pool of another cluster once it is adopted, and reads its volumes', async () => {
+      const { driver, pool } = current()
+      await driver.preparePool(pool)
+      await driver.ensureVolume(pool, DATA)
+
+      const adopted = { ...pool, clusterId: 'cluster-z', adopted: true, provisioned: true }
+      await driver.preparePool(adopted)
+      expect((await driver.listPool(adopted)).volumes).toMatchObject([{ uid: DATA.uid }])
+      await driver.readVolume?.(adopted, DATA.uid, async (path) => expect(path).toContain(DATA.uid))
+      await expectError(driver.listPool({ ...adopted, uid: 'pool-z' }), {
+        code: 'FAILED_PRECONDITION',
+      })
+    })
     it.each([
       ['uid', { uid: 'pool-z' }],
       ['cluster', { clusterId: 'cluster-z' }],

@@ -31,7 +31,7 @@ const TEXT = 'the beam that ties the frame to the keel'
 const runner = createLocalRunner()
 
 /** A serializable driver call for a child process: the method, and its arguments after the pool. */
-type Call = { [M in keyof StorageDriver]: readonly [M, ...unknown[]] }[keyof StorageDriver]
+type Call = readonly [Exclude<keyof StorageDriver, 'readVolume'>, ...unknown[]]
 
 /** Makes a call in a process of its own that kills itself after the step with index `killAt`. */
 const CHILD = `

@@ -12,7 +12,7 @@ import { openPoolDirectory } from './pool-directory.ts'
 import { listPool, preparePool, removePool } from './pools.ts'
 import { createSnapshot, readSnapshot, removeSnapshot } from './snapshots.ts'
 import { emptyTrash } from './trash.ts'
-import { ensureVolume, removeVolume } from './volumes.ts'
+import { ensureVolume, readVolume, removeVolume } from './volumes.ts'
 
 /** Creates the driver for this node's FILE and FILE_THIN pools. */
 export function createFileDriver(options: DriverOptions): StorageDriver {
@@ -28,6 +28,7 @@ export function createFileDriver(options: DriverOptions): StorageDriver {
     listPool,
     ensureVolume,
     removeVolume,
+    readVolume,
     createSnapshot,
     readSnapshot,
     scanSnapshot,

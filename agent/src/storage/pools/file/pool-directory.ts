@@ -9,7 +9,7 @@ import { dirname, join, resolve } from 'node:path'
 import { assert, KeelsonError } from '@keelson/shared/errors'
 import { syncDirectory, writeFileDurably } from '@keelson/shared/exec'
 import { isFile } from '@keelson/shared/model'
-import { checkUid, vanishedPoolError } from '../checks.ts'
+import { checkUid, isOwnedBy, vanishedPoolError } from '../checks.ts'
 import type { PoolConfig } from '../driver.ts'
 import { errnoOf, ifExists, wrapSystemErrors } from '../errno.ts'
 import {
@@ -199,7 +199,7 @@ function checkMarker(pool: PoolConfig, marker: Marker): void {
 
   if (marker.version !== VERSION) refuse(`has layout version ${marker.version}, not ${VERSION}`)
 
-  if (marker.uid !== pool.uid || marker.clusterId !== pool.clusterId) {
+  if (!isOwnedBy(pool, marker.uid, marker.clusterId)) {
     refuse(`belongs to pool ${marker.name} (${marker.uid}) of cluster ${marker.clusterId}`)
   }
 

@@ -2,7 +2,13 @@
 import { unlink } from 'node:fs/promises'
 import { KeelsonError } from '@keelson/shared/errors'
 import { formatSize } from '@keelson/shared/model'
-import { checkSource, checkUid, checkVolume, lostVolumeError } from '../checks.ts'
+import {
+  checkSource,
+  checkUid,
+  checkVolume,
+  lostVolumeError,
+  missingVolumeError,
+} from '../checks.ts'
 import {
   checkDeviceLink,
   devicePathOf,
@@ -281,4 +287,17 @@ async function detachVolume(
   }
 
   context.step('device detached')
+}
+
+/** Calls `read` with a volume's file. */
+export async function readVolume(
+  _: FileContext,
+  pool: PoolConfig,
+  uid: string,
+  read: (path: string) => Promise<void>,
+): Promise<void> {
+  const image = await findVolume(pool, await openPoolDirectory(pool), uid)
+  if (image === undefined) throw missingVolumeError(pool, uid)
+
+  await read(image.path)
 }

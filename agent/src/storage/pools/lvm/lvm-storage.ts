@@ -15,7 +15,7 @@ import { listPool, preparePool, removePool } from './pools.ts'
 import type { LogicalVolume } from './report.ts'
 import { createSnapshot, readSnapshot, removeSnapshot } from './snapshots.ts'
 import { reclaim } from './trash.ts'
-import { ensureVolume, removeVolume } from './volumes.ts'
+import { ensureVolume, readVolume, removeVolume } from './volumes.ts'
 
 /** Creates the driver for LVM and LVM_THIN pools. Needs lvm2 2.03 and thin-provisioning-tools. */
 export function createLvmStorage(options: DriverOptions): StorageDriver {
@@ -25,6 +25,7 @@ export function createLvmStorage(options: DriverOptions): StorageDriver {
     listPool,
     ensureVolume,
     removeVolume,
+    readVolume,
     createSnapshot,
     readSnapshot,
     scanSnapshot,

@@ -1,6 +1,6 @@
 /** Opens an LVM pool and verifies its ownership tags. */
 import { assert, KeelsonError } from '@keelson/shared/errors'
-import { checkUid, poolPathNoun, vanishedPoolError } from '../checks.ts'
+import { checkUid, isOwnedBy, poolPathNoun, vanishedPoolError } from '../checks.ts'
 import type { PoolConfig } from '../driver.ts'
 import { type LvmPoolContents, readContents } from './contents.ts'
 import type { LvmContext } from './context.ts'
@@ -59,7 +59,7 @@ export function checkPoolTags(pool: PoolConfig, { marks: tags }: LvmPoolContents
     )
   }
 
-  if (tags.pool !== pool.uid || tags.cluster !== pool.clusterId) {
+  if (!isOwnedBy(pool, tags.pool, tags.cluster)) {
     refuse(`belongs to pool ${tags.name} (${tags.pool}) of cluster ${tags.cluster}`)
   }
 

@@ -1,6 +1,6 @@
 /** Creates, updates and removes volumes in LVM pools. Each step can resume after a crash. */
 import { isCode, KeelsonError } from '@keelson/shared/errors'
-import { checkUid, checkVolume } from '../checks.ts'
+import { checkUid, checkVolume, missingVolumeError } from '../checks.ts'
 import {
   checkDeviceLink,
   devicePathOf,
@@ -10,7 +10,7 @@ import {
 } from '../device-link.ts'
 import type { CallOptions, PoolConfig, VolumeConfig, VolumeState } from '../driver.ts'
 import { forgetVolume, recordVolume } from '../volume-records.ts'
-import { activateVolume } from './activation.ts'
+import { activateVolume, withActiveSnapshot } from './activation.ts'
 import type { LvmPoolContents, StoredItem } from './contents.ts'
 import type { LvmContext } from './context.ts'
 import { createVolume } from './create.ts'
@@ -181,4 +181,19 @@ async function removeLeftoverCowSnapshots(
     (lv) => lv.origin === volume.name && lv.poolName === undefined,
   )
   if (cowSnapshots.length > 0) await destroyLogicalVolumes(context, pool, group.name, cowSnapshots)
+}
+
+/** Calls `read` with a volume's device. An inactive LV is active only meanwhile. */
+export async function readVolume(
+  context: LvmContext,
+  pool: PoolConfig,
+  uid: string,
+  read: (path: string) => Promise<void>,
+): Promise<void> {
+  const { group, volumes } = await openPool(context, pool)
+  const { volume } = volumes.find((item) => item.uid === uid) ?? {}
+  if (volume === undefined) throw missingVolumeError(pool, uid)
+
+  if (volume.isActive) await read(devicePath(group.name, volume.name))
+  else await withActiveSnapshot(context, group.name, volume.name, read)
 }

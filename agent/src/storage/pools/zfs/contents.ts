@@ -1,5 +1,6 @@
 /** Classifies a ZFS pool's datasets as volumes, snapshots, trash or unmanaged. Pure. */
 import { KeelsonError } from '@keelson/shared/errors'
+import { isOwnedBy } from '../checks.ts'
 import type { PoolConfig } from '../driver.ts'
 import type { Dataset } from './dataset.ts'
 import { baseOf, parseSnapshotName, parseVolumeName } from './names.ts'
@@ -100,7 +101,7 @@ function checkOwner(pool: PoolConfig, base: Dataset): void {
     throw new KeelsonError('FAILED_PRECONDITION', `dataset ${base.name} ${problem}`)
   }
 
-  if (uid !== pool.uid || cluster !== pool.clusterId) {
+  if (!isOwnedBy(pool, uid, cluster)) {
     refuse(`belongs to pool ${name} (${uid}) of cluster ${cluster}`)
   }
 

@@ -1,7 +1,7 @@
 /** Creates, updates and removes volumes in ZFS pools. Each step can resume after a crash. */
 import { ifFound, KeelsonError } from '@keelson/shared/errors'
 import { formatSize, isThin } from '@keelson/shared/model'
-import { checkUid, checkVolume } from '../checks.ts'
+import { checkUid, checkVolume, missingVolumeError } from '../checks.ts'
 import { checkDeviceLink, ensureDeviceLink, removeDeviceLink } from '../device-link.ts'
 import type { CallOptions, PoolConfig, VolumeConfig, VolumeState } from '../driver.ts'
 import { forgetVolume, recordVolume } from '../volume-records.ts'
@@ -40,7 +40,7 @@ export async function ensureVolume(
   let stored = findVolume(contents, desired.uid)
   if (stored === undefined) {
     await createVolume(context, pool, contents, desired, options)
-    stored = await readVolume(context, pool, desired)
+    stored = await rereadVolume(context, pool, desired)
   }
 
   if (datasetVolumeName(stored) !== desired.name) {
@@ -51,7 +51,7 @@ export async function ensureVolume(
   }
 
   const hasChanged = await adjustVolume(context, pool, contents, stored, desired, options)
-  if (hasChanged) stored = await readVolume(context, pool, desired)
+  if (hasChanged) stored = await rereadVolume(context, pool, desired)
 
   await recordVolume(context, pool, desired.uid)
   context.step('volume recorded')
@@ -70,7 +70,7 @@ function findVolume(contents: ZfsPoolContents, uid: string): StoredVolume | unde
 }
 
 /** Rereads a volume that was just created or changed. Throws DATA_LOSS if it has disappeared. */
-async function readVolume(
+async function rereadVolume(
   context: ZfsContext,
   pool: PoolConfig,
   volume: VolumeConfig,
@@ -153,4 +153,18 @@ export async function removeVolume(
 
   await forgetVolume(context, pool, uid)
   context.step('volume forgotten')
+}
+
+/** Calls `read` with a volume's device. */
+export async function readVolume(
+  context: ZfsContext,
+  pool: PoolConfig,
+  uid: string,
+  read: (path: string) => Promise<void>,
+): Promise<void> {
+  const { dataset } = (await openPool(context, pool)).volumes.find((one) => one.uid === uid) ?? {}
+  if (dataset === undefined) throw missingVolumeError(pool, uid)
+
+  await waitForDevice(context, dataset, undefined)
+  await read(zvolPath(dataset.name))
 }

@@ -14,7 +14,7 @@ import { listTree } from './listing.ts'
 import { listPool, preparePool, removePool } from './pools.ts'
 import { createSnapshot, readSnapshot, removeSnapshot } from './snapshots.ts'
 import { emptyTrash } from './trash.ts'
-import { ensureVolume, removeVolume } from './volumes.ts'
+import { ensureVolume, readVolume, removeVolume } from './volumes.ts'
 
 /** Creates the driver for ZFS and ZFS_THIN pools. Needs OpenZFS 2.1 or later. */
 export function createZfsStorage(options: DriverOptions): StorageDriver {
@@ -34,6 +34,7 @@ export function createZfsStorage(options: DriverOptions): StorageDriver {
     listPool,
     ensureVolume,
     removeVolume,
+    readVolume,
     createSnapshot,
     readSnapshot,
     scanSnapshot,

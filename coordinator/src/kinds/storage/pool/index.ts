@@ -14,6 +14,8 @@ declare module '../../common/command.ts' {
   interface Commands {
     readonly CreatePool: CreateFields<StoragePoolSpec> & {
       readonly allowUnencrypted?: boolean
+      /** The UID of the existing pool to take over. */
+      readonly adoptUid?: string | undefined
       /** The request names no ratio, so it matches an existing pool with any. */
       readonly hasDefaultOvercommit?: boolean
     }

@@ -4,9 +4,11 @@ import { KeelsonError } from '@keelson/shared/errors'
 import {
   isFile,
   LUKS_CAPABILITY,
+  POOL_ADOPTED,
   type StoragePool,
   type StoragePoolKind,
   type StoragePoolSpec,
+  setCondition,
 } from '@keelson/shared/model'
 import { createDraft, poolId, type StateView } from '../../../state/index.ts'
 import type { CommandOf, Decision, DiskPlan } from '../../common/command.ts'
@@ -18,10 +20,18 @@ import {
   refuseConflictingSpec,
   refuseStillDeleting,
 } from '../../common/lookup.ts'
-import { refusePrecondition } from '../../common/refuse.ts'
+import { refuseInvalid, refusePrecondition } from '../../common/refuse.ts'
 import { planDisks } from '../disk/plan.ts'
 import { requirePoolLost } from './lost.ts'
 import { finishPoolReplacement, recordReplacedPool } from './replacement.ts'
+
+const UUID = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/
+const ADOPTED = {
+  type: POOL_ADOPTED,
+  status: 'True',
+  reason: 'Adopted',
+  message: 'taken over with its data',
+} as const
 
 /** Creates a pool's record. The node sets the pool up when it next reconciles. */
 export function decideCreatePool(state: StateView, command: CommandOf<'CreatePool'>): Decision {
@@ -35,8 +45,12 @@ export function decideCreatePool(state: StateView, command: CommandOf<'CreatePoo
 
   const id = poolId(command.spec.node, name)
   const draft = createDraft(state, stamp)
-  const diskPlans = planDisks(state, name, command.spec)
-  const spec = withStablePaths(command.spec, diskPlans)
+  const { adoptUid } = command
+  if (adoptUid !== undefined) checkAdoption(state, id, adoptUid, command.spec)
+
+  // The disks of an adopted pool are in use by that pool, and are not written.
+  const diskPlans = adoptUid === undefined ? planDisks(state, name, command.spec) : []
+  const spec = adoptUid === undefined ? withStablePaths(command.spec, diskPlans) : command.spec
   const existing = state.pools.get(id)
   if (existing) {
     if (existing.status.phase === 'Deleting') refuseStillDeleting('pool', id)
@@ -68,11 +82,11 @@ export function decideCreatePool(state: StateView, command: CommandOf<'CreatePoo
   finishPoolReplacement(draft, command)
 
   const pool: StoragePool = {
-    meta: newMeta(name, labels, stamp),
+    meta: newMeta(name, labels, { ...stamp, uid: adoptUid ?? stamp.uid }),
     spec,
     status: {
       phase: 'Pending',
-      conditions: [],
+      conditions: adoptUid === undefined ? [] : setCondition([], ADOPTED, stamp.now),
       totalBytes: 0,
       freeBytes: 0,
       promisedBytes: 0,
@@ -89,6 +103,21 @@ export function decideCreatePool(state: StateView, command: CommandOf<'CreatePoo
   const diskList = spec.disks ? ` of ${spec.disks.join(', ')}` : ''
   draft.event('Normal', 'PoolCreated', `pool/${id}`, `${spec.kind} at ${spec.path}${diskList}`)
   return draft.decision({ name: id, diskPlans })
+}
+
+/** An adopted pool keeps its UID, which marks its storage, volumes and encrypted disks. */
+function checkAdoption(state: StateView, id: string, uid: string, spec: StoragePoolSpec): void {
+  if (!UUID.test(uid)) refuseInvalid(`"${uid}" is not the UID of a pool`)
+  if (spec.wipe) refuseInvalid('an adopted pool keeps its data, and cannot be wiped')
+
+  for (const { meta, spec: other } of state.pools.values()) {
+    const otherId = poolId(other.node, meta.name)
+    if ((meta.uid === uid) === (otherId === id)) continue
+
+    throw new KeelsonError('ALREADY_EXISTS', `pool "${otherId}" exists with the UID ${meta.uid}`, {
+      details: [`if it has failed: keelson pool delete ${otherId}`],
+    })
+  }
 }
 
 /** Uses disk paths that are stable across reboots, so that the node finds the same disks again. */

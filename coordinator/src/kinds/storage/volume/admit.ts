@@ -11,7 +11,7 @@ import {
 import type { CommandOf } from '../../common/command.ts'
 import { refuseInvalid } from '../../common/refuse.ts'
 import { refuseImageCacheName } from '../image-copy/index.ts'
-import { admitVolumeSpec, checkSize } from '../replica/admit.ts'
+import { admitVolumeSpec, checkReplicas, checkSize } from '../replica/admit.ts'
 
 /** The longest dual-primary period. A live migration that takes longer will not finish. */
 const MAXIMUM_SHARED_MS = 3_600_000
@@ -60,6 +60,26 @@ export function cloneVolumeCommand(
   const snapshotUid = admission.uuid()
   const validatedFields = { ...request, ...owner, sizeBytes, snapshotUid }
   return admission.plain('CloneVolume', actor, validatedFields)
+}
+
+/** Validates a request and builds its AdoptVolume command. */
+export function adoptVolumeCommand(
+  admission: Admission,
+  actor: string,
+  request: Omit<CommandFields<'AdoptVolume'>, 'snapshotUid'>,
+): CommandOf<'AdoptVolume'> {
+  const { copy, dryRun = false, name, replicas, storageClass } = request
+  refuseImageCacheName(checkScopedName('volume', name))
+
+  return admission.plain('AdoptVolume', actor, {
+    name,
+    copy: { ...copy, sizeBytes: checkSize(copy.sizeBytes) },
+    storageClass,
+    replicas: checkReplicas(replicas),
+    snapshotUid: admission.uuid(),
+    dryRun,
+    ...admitOwner(request),
+  })
 }
 
 /** Returns the dual-primary period, or raises INVALID_ARGUMENT if it is too long. */

@@ -425,6 +425,8 @@ interface Fallbacks {
   readonly fallbackPools?: readonly PoolLocation[]
   /** The request named no replica count, so healing may add the missing replicas later. */
   readonly allowsFewerReplicas?: boolean
+  /** A single replica uses DRBD too. */
+  readonly keepsDrbd?: boolean
 }
 
 /**
@@ -432,11 +434,11 @@ interface Fallbacks {
  * (`sources`). Each of those pools must have space for the volume. Any further replicas are
  * placed normally, and get their data by a DRBD sync.
  */
-function createInSourcePools(
+export function createInSourcePools(
   draft: Draft,
   sources: readonly PoolLocation[],
   { meta, spec, ...choice }: Omit<VolumeRecord, 'status'>,
-  { allowsFewerReplicas = false, fallbackPools = [] }: Fallbacks = {},
+  { allowsFewerReplicas = false, fallbackPools = [], keepsDrbd = false }: Fallbacks = {},
 ): void {
   const { state } = draft
 
@@ -460,7 +462,7 @@ function createInSourcePools(
 
   for (const source of sourcePools) requirePoolCapacity(state, source, spec.sizeBytes)
 
-  const isReplicated = spec.replicas > 1 || alwaysUsesDrbd(state, spec)
+  const isReplicated = spec.replicas > 1 || keepsDrbd || alwaysUsesDrbd(state, spec)
   if (isReplicated) {
     for (const { node } of sourcePools) requireReplication(state, node, meta.name)
   }

@@ -3,6 +3,7 @@ import type { VolumeSpec } from '@keelson/shared/model'
 import type { Labels } from '../../common/command.ts'
 import type { ResourceOrigin } from '../../common/lookup.ts'
 import { defineKind } from '../../kind.ts'
+import { type AdoptedCopy, decideAdoptVolume, decideDeleteForeignVolume } from './adopt.ts'
 import { decideAttachVolume, decideDetachVolume, decideExpireAttachments } from './attach.ts'
 import { decideCloneVolume, decideRestoreSnapshot } from './clone.ts'
 import { decideFinishDetaches } from './deferred-detach.ts'
@@ -57,6 +58,22 @@ declare module '../../common/command.ts' {
       /** A fresh UUID for the snapshot that is copied. */
       readonly snapshotUid: string
     } & CopyOrigin
+    readonly AdoptVolume: {
+      /** The name of the new volume. */
+      readonly name: string
+      readonly copy: AdoptedCopy
+      /** If empty and 0, the defaults of a new volume. */
+      readonly storageClass: string
+      readonly replicas: number
+      /** A fresh UUID for the snapshot that is copied. */
+      readonly snapshotUid: string
+    } & ResourceOrigin
+    /** Permits and records a deletion, which the API then asks of the nodes. */
+    readonly DeleteForeignVolume: {
+      readonly uid: string
+      readonly name: string
+      readonly nodes: readonly string[]
+    }
     readonly RestoreSnapshot: {
       readonly deletionProtection?: boolean | undefined
       readonly snapshot: string
@@ -89,6 +106,8 @@ export const volume = defineKind({
     ExpireAttachments: decideExpireAttachments,
     DeleteVolume: decideDeleteVolume,
     CloneVolume: decideCloneVolume,
+    AdoptVolume: decideAdoptVolume,
+    DeleteForeignVolume: decideDeleteForeignVolume,
     RestoreSnapshot: decideRestoreSnapshot,
   },
 })

@@ -9,6 +9,9 @@ export const tenancy: Tenancy = {
     CloneVolume: 'change',
     ExportVolume: 'change',
     ProtectVolume: 'change',
+    ListForeignVolumes: 'closed',
+    AdoptVolume: 'closed',
+    DeleteForeignVolume: 'closed',
     MoveReplica: 'closed',
     MigrateVolume: 'closed',
     AttachVolume: 'closed',
@@ -20,6 +23,7 @@ export const tenancy: Tenancy = {
   },
   fields: {
     CloneVolumeRequest: { volume: 'own', name: 'new' },
+    AdoptVolumeRequest: { name: 'new' },
     ExportVolumeRequest: { name: 'own' },
     ResizeVolumeRequest: { name: 'own' },
     ProtectVolumeRequest: { name: 'own' },

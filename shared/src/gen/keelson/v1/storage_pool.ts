@@ -348,7 +348,14 @@ export interface CreateStoragePoolRequest {
    * Allows a plain pool to replace an encrypted pool of this name that was drained or lost.
    * Otherwise that fails with FAILED_PRECONDITION.
    */
-  allowUnencrypted?: boolean | undefined;
+  allowUnencrypted?:
+    | boolean
+    | undefined;
+  /**
+   * Takes over the existing pool with this UID, which a lost cluster or a forgotten part of this
+   * cluster's history has created. Nothing is created or wiped, and its volumes are foreign.
+   */
+  adoptUid?: string | undefined;
 }
 
 export interface CreateStoragePoolRequest_LabelsEntry {
@@ -1712,7 +1719,7 @@ export const DiskPlan: MessageFns<DiskPlan> = {
 };
 
 function createBaseCreateStoragePoolRequest(): CreateStoragePoolRequest {
-  return { name: "", spec: undefined, labels: {}, dryRun: false, allowUnencrypted: undefined };
+  return { name: "", spec: undefined, labels: {}, dryRun: false, allowUnencrypted: undefined, adoptUid: undefined };
 }
 
 export const CreateStoragePoolRequest: MessageFns<CreateStoragePoolRequest> = {
@@ -1731,6 +1738,9 @@ export const CreateStoragePoolRequest: MessageFns<CreateStoragePoolRequest> = {
     }
     if (message.allowUnencrypted !== undefined) {
       writer.uint32(40).bool(message.allowUnencrypted);
+    }
+    if (message.adoptUid !== undefined) {
+      writer.uint32(50).string(message.adoptUid);
     }
     return writer;
   },
@@ -1791,6 +1801,14 @@ export const CreateStoragePoolRequest: MessageFns<CreateStoragePoolRequest> = {
             message.allowUnencrypted = reader.bool();
             continue;
           }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.adoptUid = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1831,6 +1849,11 @@ export const CreateStoragePoolRequest: MessageFns<CreateStoragePoolRequest> = {
         : isSet(object.allow_unencrypted)
         ? globalThis.Boolean(object.allow_unencrypted)
         : undefined,
+      adoptUid: isSet(object.adoptUid)
+        ? globalThis.String(object.adoptUid)
+        : isSet(object.adopt_uid)
+        ? globalThis.String(object.adopt_uid)
+        : undefined,
     };
   },
 
@@ -1857,6 +1880,9 @@ export const CreateStoragePoolRequest: MessageFns<CreateStoragePoolRequest> = {
     if (message.allowUnencrypted !== undefined) {
       obj.allowUnencrypted = message.allowUnencrypted;
     }
+    if (message.adoptUid !== undefined) {
+      obj.adoptUid = message.adoptUid;
+    }
     return obj;
   },
 
@@ -1880,6 +1906,7 @@ export const CreateStoragePoolRequest: MessageFns<CreateStoragePoolRequest> = {
     );
     message.dryRun = object.dryRun ?? false;
     message.allowUnencrypted = object.allowUnencrypted ?? undefined;
+    message.adoptUid = object.adoptUid ?? undefined;
     return message;
   },
 };

@@ -312,6 +312,74 @@ export function soleCopyStageToJSON(object: SoleCopyStage): string {
   }
 }
 
+/** How a copy of a foreign volume compares with the other copies that were found. */
+export const CopyAge = {
+  /** COPY_AGE_UNSPECIFIED - Not set. */
+  COPY_AGE_UNSPECIFIED: 0,
+  /** COPY_AGE_NEWEST - No copy has later writes. */
+  COPY_AGE_NEWEST: 1,
+  /** COPY_AGE_OLDER - It lacks later writes. */
+  COPY_AGE_OLDER: 2,
+  /** COPY_AGE_UNDECIDED - The copies have diverged or cannot be compared, or a replica was not found. */
+  COPY_AGE_UNDECIDED: 3,
+  /** COPY_AGE_INCONSISTENT - A resync to it was interrupted, so it mixes old and new blocks. */
+  COPY_AGE_INCONSISTENT: 4,
+  UNRECOGNIZED: -1,
+} as const;
+
+export type CopyAge = typeof CopyAge[keyof typeof CopyAge];
+
+export namespace CopyAge {
+  export type COPY_AGE_UNSPECIFIED = typeof CopyAge.COPY_AGE_UNSPECIFIED;
+  export type COPY_AGE_NEWEST = typeof CopyAge.COPY_AGE_NEWEST;
+  export type COPY_AGE_OLDER = typeof CopyAge.COPY_AGE_OLDER;
+  export type COPY_AGE_UNDECIDED = typeof CopyAge.COPY_AGE_UNDECIDED;
+  export type COPY_AGE_INCONSISTENT = typeof CopyAge.COPY_AGE_INCONSISTENT;
+  export type UNRECOGNIZED = typeof CopyAge.UNRECOGNIZED;
+}
+
+export function copyAgeFromJSON(object: any): CopyAge {
+  switch (object) {
+    case 0:
+    case "COPY_AGE_UNSPECIFIED":
+      return CopyAge.COPY_AGE_UNSPECIFIED;
+    case 1:
+    case "COPY_AGE_NEWEST":
+      return CopyAge.COPY_AGE_NEWEST;
+    case 2:
+    case "COPY_AGE_OLDER":
+      return CopyAge.COPY_AGE_OLDER;
+    case 3:
+    case "COPY_AGE_UNDECIDED":
+      return CopyAge.COPY_AGE_UNDECIDED;
+    case 4:
+    case "COPY_AGE_INCONSISTENT":
+      return CopyAge.COPY_AGE_INCONSISTENT;
+    case -1:
+    case "UNRECOGNIZED":
+    default:
+      return CopyAge.UNRECOGNIZED;
+  }
+}
+
+export function copyAgeToJSON(object: CopyAge): string {
+  switch (object) {
+    case CopyAge.COPY_AGE_UNSPECIFIED:
+      return "COPY_AGE_UNSPECIFIED";
+    case CopyAge.COPY_AGE_NEWEST:
+      return "COPY_AGE_NEWEST";
+    case CopyAge.COPY_AGE_OLDER:
+      return "COPY_AGE_OLDER";
+    case CopyAge.COPY_AGE_UNDECIDED:
+      return "COPY_AGE_UNDECIDED";
+    case CopyAge.COPY_AGE_INCONSISTENT:
+      return "COPY_AGE_INCONSISTENT";
+    case CopyAge.UNRECOGNIZED:
+    default:
+      return "UNRECOGNIZED";
+  }
+}
+
 /** A block device with one or more replicas. */
 export interface Volume {
   /** Resource metadata. */
@@ -691,6 +759,104 @@ export interface CloneVolumeResponse {
   operation: string;
   /** Protection of the source that the new volume lacks, if any. */
   warning?: string | undefined;
+}
+
+/** Volume data in the pools that no record describes. */
+export interface ForeignVolume {
+  /** UUID under which the data is stored. */
+  uid: string;
+  /** Name under which the data is stored. A tenant's volume is called TENANT--NAME. */
+  name: string;
+  /** The best copy is first. */
+  copies: ForeignCopy[];
+  /** Why copies are undecided; empty if none is. */
+  doubt: string;
+  /** The volume that was adopted from it; empty for none. */
+  adoptedAs: string;
+  /** The volume that a restore has left without this data; empty for none. */
+  formerVolume: string;
+}
+
+/** One node's copy of a foreign volume. */
+export interface ForeignCopy {
+  /** Name of the node. */
+  node: string;
+  /** Name of the pool. */
+  pool: string;
+  /** Size of the data in bytes. */
+  sizeBytes: bigint;
+  /** Bytes that it takes in the pool. */
+  allocatedBytes: bigint;
+  /** How it compares with the other copies. */
+  age: CopyAge;
+  /** DRBD's current UUID; empty for an unreplicated volume. */
+  generation: string;
+  /** Number of its snapshots in the pool. */
+  snapshots: number;
+  /** What has its device open; empty for nothing. */
+  holder: string;
+}
+
+/** Asks for the foreign volumes. */
+export interface ListForeignVolumesRequest {
+}
+
+/** The foreign volumes. */
+export interface ListForeignVolumesResponse {
+  /** In the order of their names. */
+  foreignVolumes: ForeignVolume[];
+  /** The nodes and pools that could not be searched, one sentence each. */
+  problems: string[];
+}
+
+/** A foreign volume to adopt. */
+export interface AdoptVolumeRequest {
+  /** Name of the new volume, or of a volume that a restore has parted from its data. */
+  name: string;
+  /** Name or UUID of the foreign volume. */
+  source: string;
+  /** Node whose copy is used; empty takes the newest. */
+  node: string;
+  /** Tenant that owns the new volume; empty for no tenant. */
+  tenant: string;
+  /** Class of the new volume; empty takes the default, as for CreateVolume. */
+  storageClass: string;
+  /** Number of replicas; 0 takes the default, as for CreateVolume. */
+  replicas: number;
+  /** Uses a copy that is older or inconsistent, or of a volume that is still in use. */
+  force: boolean;
+  /** Validate the request without changing anything. */
+  dryRun: boolean;
+}
+
+/** The adoption has begun. */
+export interface AdoptVolumeResponse {
+  /** The new volume. */
+  volume:
+    | Volume
+    | undefined;
+  /** Name of the operation to watch. */
+  operation: string;
+  /** The copy that is used. */
+  copy: ForeignCopy | undefined;
+}
+
+/** A foreign volume to delete. */
+export interface DeleteForeignVolumeRequest {
+  /** Name or UUID of the foreign volume. */
+  source: string;
+  /** Only this node's copy; empty for all. */
+  node: string;
+  /** Deletes data that no adopted volume has. */
+  force: boolean;
+  /** Validate the request without changing anything. */
+  dryRun: boolean;
+}
+
+/** What was deleted. */
+export interface DeleteForeignVolumeResponse {
+  /** With the deleted copies only. */
+  foreignVolume: ForeignVolume | undefined;
 }
 
 /** A volume to create. */
@@ -4473,6 +4639,991 @@ export const CloneVolumeResponse: MessageFns<CloneVolumeResponse> = {
   },
 };
 
+function createBaseForeignVolume(): ForeignVolume {
+  return { uid: "", name: "", copies: [], doubt: "", adoptedAs: "", formerVolume: "" };
+}
+
+export const ForeignVolume: MessageFns<ForeignVolume> = {
+  encode(message: ForeignVolume, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.uid !== "") {
+      writer.uint32(10).string(message.uid);
+    }
+    if (message.name !== "") {
+      writer.uint32(18).string(message.name);
+    }
+    for (const v of message.copies) {
+      ForeignCopy.encode(v!, writer.uint32(26).fork()).join();
+    }
+    if (message.doubt !== "") {
+      writer.uint32(34).string(message.doubt);
+    }
+    if (message.adoptedAs !== "") {
+      writer.uint32(42).string(message.adoptedAs);
+    }
+    if (message.formerVolume !== "") {
+      writer.uint32(50).string(message.formerVolume);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ForeignVolume {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseForeignVolume();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.uid = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.copies.push(ForeignCopy.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.doubt = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.adoptedAs = reader.string();
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.formerVolume = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): ForeignVolume {
+    return {
+      uid: isSet(object.uid) ? globalThis.String(object.uid) : "",
+      name: isSet(object.name) ? globalThis.String(object.name) : "",
+      copies: globalThis.Array.isArray(object?.copies) ? object.copies.map((e: any) => ForeignCopy.fromJSON(e)) : [],
+      doubt: isSet(object.doubt) ? globalThis.String(object.doubt) : "",
+      adoptedAs: isSet(object.adoptedAs)
+        ? globalThis.String(object.adoptedAs)
+        : isSet(object.adopted_as)
+        ? globalThis.String(object.adopted_as)
+        : "",
+      formerVolume: isSet(object.formerVolume)
+        ? globalThis.String(object.formerVolume)
+        : isSet(object.former_volume)
+        ? globalThis.String(object.former_volume)
+        : "",
+    };
+  },
+
+  toJSON(message: ForeignVolume): unknown {
+    const obj: any = {};
+    if (message.uid !== "") {
+      obj.uid = message.uid;
+    }
+    if (message.name !== "") {
+      obj.name = message.name;
+    }
+    if (message.copies?.length) {
+      obj.copies = message.copies.map((e) => ForeignCopy.toJSON(e));
+    }
+    if (message.doubt !== "") {
+      obj.doubt = message.doubt;
+    }
+    if (message.adoptedAs !== "") {
+      obj.adoptedAs = message.adoptedAs;
+    }
+    if (message.formerVolume !== "") {
+      obj.formerVolume = message.formerVolume;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<ForeignVolume>, I>>(base?: I): ForeignVolume {
+    return ForeignVolume.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ForeignVolume>, I>>(object: I): ForeignVolume {
+    const message = createBaseForeignVolume();
+    message.uid = object.uid ?? "";
+    message.name = object.name ?? "";
+    message.copies = object.copies?.map((e) => ForeignCopy.fromPartial(e)) || [];
+    message.doubt = object.doubt ?? "";
+    message.adoptedAs = object.adoptedAs ?? "";
+    message.formerVolume = object.formerVolume ?? "";
+    return message;
+  },
+};
+
+function createBaseForeignCopy(): ForeignCopy {
+  return { node: "", pool: "", sizeBytes: 0n, allocatedBytes: 0n, age: 0, generation: "", snapshots: 0, holder: "" };
+}
+
+export const ForeignCopy: MessageFns<ForeignCopy> = {
+  encode(message: ForeignCopy, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.node !== "") {
+      writer.uint32(10).string(message.node);
+    }
+    if (message.pool !== "") {
+      writer.uint32(18).string(message.pool);
+    }
+    if (message.sizeBytes !== 0n) {
+      if (BigInt.asUintN(64, message.sizeBytes) !== message.sizeBytes) {
+        throw new globalThis.Error("value provided for field message.sizeBytes of type uint64 too large");
+      }
+      writer.uint32(24).uint64(message.sizeBytes);
+    }
+    if (message.allocatedBytes !== 0n) {
+      if (BigInt.asUintN(64, message.allocatedBytes) !== message.allocatedBytes) {
+        throw new globalThis.Error("value provided for field message.allocatedBytes of type uint64 too large");
+      }
+      writer.uint32(32).uint64(message.allocatedBytes);
+    }
+    if (message.age !== 0) {
+      writer.uint32(40).int32(message.age);
+    }
+    if (message.generation !== "") {
+      writer.uint32(50).string(message.generation);
+    }
+    if (message.snapshots !== 0) {
+      writer.uint32(56).uint32(message.snapshots);
+    }
+    if (message.holder !== "") {
+      writer.uint32(66).string(message.holder);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ForeignCopy {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseForeignCopy();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.node = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.pool = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.sizeBytes = reader.uint64() as bigint;
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.allocatedBytes = reader.uint64() as bigint;
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.age = reader.int32() as any;
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.generation = reader.string();
+            continue;
+          }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.snapshots = reader.uint32();
+            continue;
+          }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.holder = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): ForeignCopy {
+    return {
+      node: isSet(object.node) ? globalThis.String(object.node) : "",
+      pool: isSet(object.pool) ? globalThis.String(object.pool) : "",
+      sizeBytes: isSet(object.sizeBytes)
+        ? BigInt(object.sizeBytes)
+        : isSet(object.size_bytes)
+        ? BigInt(object.size_bytes)
+        : 0n,
+      allocatedBytes: isSet(object.allocatedBytes)
+        ? BigInt(object.allocatedBytes)
+        : isSet(object.allocated_bytes)
+        ? BigInt(object.allocated_bytes)
+        : 0n,
+      age: isSet(object.age) ? copyAgeFromJSON(object.age) : 0,
+      generation: isSet(object.generation) ? globalThis.String(object.generation) : "",
+      snapshots: isSet(object.snapshots) ? globalThis.Number(object.snapshots) : 0,
+      holder: isSet(object.holder) ? globalThis.String(object.holder) : "",
+    };
+  },
+
+  toJSON(message: ForeignCopy): unknown {
+    const obj: any = {};
+    if (message.node !== "") {
+      obj.node = message.node;
+    }
+    if (message.pool !== "") {
+      obj.pool = message.pool;
+    }
+    if (message.sizeBytes !== 0n) {
+      obj.sizeBytes = message.sizeBytes.toString();
+    }
+    if (message.allocatedBytes !== 0n) {
+      obj.allocatedBytes = message.allocatedBytes.toString();
+    }
+    if (message.age !== 0) {
+      obj.age = copyAgeToJSON(message.age);
+    }
+    if (message.generation !== "") {
+      obj.generation = message.generation;
+    }
+    if (message.snapshots !== 0) {
+      obj.snapshots = Math.round(message.snapshots);
+    }
+    if (message.holder !== "") {
+      obj.holder = message.holder;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<ForeignCopy>, I>>(base?: I): ForeignCopy {
+    return ForeignCopy.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ForeignCopy>, I>>(object: I): ForeignCopy {
+    const message = createBaseForeignCopy();
+    message.node = object.node ?? "";
+    message.pool = object.pool ?? "";
+    message.sizeBytes = (object.sizeBytes !== undefined && object.sizeBytes !== null) ? BigInt(object.sizeBytes) : 0n;
+    message.allocatedBytes = (object.allocatedBytes !== undefined && object.allocatedBytes !== null)
+      ? BigInt(object.allocatedBytes)
+      : 0n;
+    message.age = object.age ?? 0;
+    message.generation = object.generation ?? "";
+    message.snapshots = object.snapshots ?? 0;
+    message.holder = object.holder ?? "";
+    return message;
+  },
+};
+
+function createBaseListForeignVolumesRequest(): ListForeignVolumesRequest {
+  return {};
+}
+
+export const ListForeignVolumesRequest: MessageFns<ListForeignVolumesRequest> = {
+  encode(_: ListForeignVolumesRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListForeignVolumesRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListForeignVolumesRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(_: any): ListForeignVolumesRequest {
+    return {};
+  },
+
+  toJSON(_: ListForeignVolumesRequest): unknown {
+    const obj: any = {};
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<ListForeignVolumesRequest>, I>>(base?: I): ListForeignVolumesRequest {
+    return ListForeignVolumesRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ListForeignVolumesRequest>, I>>(_: I): ListForeignVolumesRequest {
+    const message = createBaseListForeignVolumesRequest();
+    return message;
+  },
+};
+
+function createBaseListForeignVolumesResponse(): ListForeignVolumesResponse {
+  return { foreignVolumes: [], problems: [] };
+}
+
+export const ListForeignVolumesResponse: MessageFns<ListForeignVolumesResponse> = {
+  encode(message: ListForeignVolumesResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.foreignVolumes) {
+      ForeignVolume.encode(v!, writer.uint32(10).fork()).join();
+    }
+    for (const v of message.problems) {
+      writer.uint32(18).string(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListForeignVolumesResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListForeignVolumesResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.foreignVolumes.push(ForeignVolume.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.problems.push(reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): ListForeignVolumesResponse {
+    return {
+      foreignVolumes: globalThis.Array.isArray(object?.foreignVolumes)
+        ? object.foreignVolumes.map((e: any) => ForeignVolume.fromJSON(e))
+        : globalThis.Array.isArray(object?.foreign_volumes)
+        ? object.foreign_volumes.map((e: any) => ForeignVolume.fromJSON(e))
+        : [],
+      problems: globalThis.Array.isArray(object?.problems) ? object.problems.map((e: any) => globalThis.String(e)) : [],
+    };
+  },
+
+  toJSON(message: ListForeignVolumesResponse): unknown {
+    const obj: any = {};
+    if (message.foreignVolumes?.length) {
+      obj.foreignVolumes = message.foreignVolumes.map((e) => ForeignVolume.toJSON(e));
+    }
+    if (message.problems?.length) {
+      obj.problems = message.problems;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<ListForeignVolumesResponse>, I>>(base?: I): ListForeignVolumesResponse {
+    return ListForeignVolumesResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ListForeignVolumesResponse>, I>>(object: I): ListForeignVolumesResponse {
+    const message = createBaseListForeignVolumesResponse();
+    message.foreignVolumes = object.foreignVolumes?.map((e) => ForeignVolume.fromPartial(e)) || [];
+    message.problems = object.problems?.map((e) => e) || [];
+    return message;
+  },
+};
+
+function createBaseAdoptVolumeRequest(): AdoptVolumeRequest {
+  return { name: "", source: "", node: "", tenant: "", storageClass: "", replicas: 0, force: false, dryRun: false };
+}
+
+export const AdoptVolumeRequest: MessageFns<AdoptVolumeRequest> = {
+  encode(message: AdoptVolumeRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.source !== "") {
+      writer.uint32(18).string(message.source);
+    }
+    if (message.node !== "") {
+      writer.uint32(26).string(message.node);
+    }
+    if (message.tenant !== "") {
+      writer.uint32(34).string(message.tenant);
+    }
+    if (message.storageClass !== "") {
+      writer.uint32(42).string(message.storageClass);
+    }
+    if (message.replicas !== 0) {
+      writer.uint32(48).uint32(message.replicas);
+    }
+    if (message.force !== false) {
+      writer.uint32(56).bool(message.force);
+    }
+    if (message.dryRun !== false) {
+      writer.uint32(64).bool(message.dryRun);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): AdoptVolumeRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseAdoptVolumeRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.source = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.node = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.tenant = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.storageClass = reader.string();
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.replicas = reader.uint32();
+            continue;
+          }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.force = reader.bool();
+            continue;
+          }
+          case 8: {
+            if (tag !== 64) {
+              break;
+            }
+
+            message.dryRun = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): AdoptVolumeRequest {
+    return {
+      name: isSet(object.name) ? globalThis.String(object.name) : "",
+      source: isSet(object.source) ? globalThis.String(object.source) : "",
+      node: isSet(object.node) ? globalThis.String(object.node) : "",
+      tenant: isSet(object.tenant) ? globalThis.String(object.tenant) : "",
+      storageClass: isSet(object.storageClass)
+        ? globalThis.String(object.storageClass)
+        : isSet(object.storage_class)
+        ? globalThis.String(object.storage_class)
+        : "",
+      replicas: isSet(object.replicas) ? globalThis.Number(object.replicas) : 0,
+      force: isSet(object.force) ? globalThis.Boolean(object.force) : false,
+      dryRun: isSet(object.dryRun)
+        ? globalThis.Boolean(object.dryRun)
+        : isSet(object.dry_run)
+        ? globalThis.Boolean(object.dry_run)
+        : false,
+    };
+  },
+
+  toJSON(message: AdoptVolumeRequest): unknown {
+    const obj: any = {};
+    if (message.name !== "") {
+      obj.name = message.name;
+    }
+    if (message.source !== "") {
+      obj.source = message.source;
+    }
+    if (message.node !== "") {
+      obj.node = message.node;
+    }
+    if (message.tenant !== "") {
+      obj.tenant = message.tenant;
+    }
+    if (message.storageClass !== "") {
+      obj.storageClass = message.storageClass;
+    }
+    if (message.replicas !== 0) {
+      obj.replicas = Math.round(message.replicas);
+    }
+    if (message.force !== false) {
+      obj.force = message.force;
+    }
+    if (message.dryRun !== false) {
+      obj.dryRun = message.dryRun;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<AdoptVolumeRequest>, I>>(base?: I): AdoptVolumeRequest {
+    return AdoptVolumeRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<AdoptVolumeRequest>, I>>(object: I): AdoptVolumeRequest {
+    const message = createBaseAdoptVolumeRequest();
+    message.name = object.name ?? "";
+    message.source = object.source ?? "";
+    message.node = object.node ?? "";
+    message.tenant = object.tenant ?? "";
+    message.storageClass = object.storageClass ?? "";
+    message.replicas = object.replicas ?? 0;
+    message.force = object.force ?? false;
+    message.dryRun = object.dryRun ?? false;
+    return message;
+  },
+};
+
+function createBaseAdoptVolumeResponse(): AdoptVolumeResponse {
+  return { volume: undefined, operation: "", copy: undefined };
+}
+
+export const AdoptVolumeResponse: MessageFns<AdoptVolumeResponse> = {
+  encode(message: AdoptVolumeResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.volume !== undefined) {
+      Volume.encode(message.volume, writer.uint32(10).fork()).join();
+    }
+    if (message.operation !== "") {
+      writer.uint32(18).string(message.operation);
+    }
+    if (message.copy !== undefined) {
+      ForeignCopy.encode(message.copy, writer.uint32(26).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): AdoptVolumeResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseAdoptVolumeResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.volume = Volume.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.operation = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.copy = ForeignCopy.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): AdoptVolumeResponse {
+    return {
+      volume: isSet(object.volume) ? Volume.fromJSON(object.volume) : undefined,
+      operation: isSet(object.operation) ? globalThis.String(object.operation) : "",
+      copy: isSet(object.copy) ? ForeignCopy.fromJSON(object.copy) : undefined,
+    };
+  },
+
+  toJSON(message: AdoptVolumeResponse): unknown {
+    const obj: any = {};
+    if (message.volume !== undefined) {
+      obj.volume = Volume.toJSON(message.volume);
+    }
+    if (message.operation !== "") {
+      obj.operation = message.operation;
+    }
+    if (message.copy !== undefined) {
+      obj.copy = ForeignCopy.toJSON(message.copy);
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<AdoptVolumeResponse>, I>>(base?: I): AdoptVolumeResponse {
+    return AdoptVolumeResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<AdoptVolumeResponse>, I>>(object: I): AdoptVolumeResponse {
+    const message = createBaseAdoptVolumeResponse();
+    message.volume = (object.volume !== undefined && object.volume !== null)
+      ? Volume.fromPartial(object.volume)
+      : undefined;
+    message.operation = object.operation ?? "";
+    message.copy = (object.copy !== undefined && object.copy !== null)
+      ? ForeignCopy.fromPartial(object.copy)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseDeleteForeignVolumeRequest(): DeleteForeignVolumeRequest {
+  return { source: "", node: "", force: false, dryRun: false };
+}
+
+export const DeleteForeignVolumeRequest: MessageFns<DeleteForeignVolumeRequest> = {
+  encode(message: DeleteForeignVolumeRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.source !== "") {
+      writer.uint32(10).string(message.source);
+    }
+    if (message.node !== "") {
+      writer.uint32(18).string(message.node);
+    }
+    if (message.force !== false) {
+      writer.uint32(24).bool(message.force);
+    }
+    if (message.dryRun !== false) {
+      writer.uint32(32).bool(message.dryRun);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): DeleteForeignVolumeRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseDeleteForeignVolumeRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.source = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.node = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.force = reader.bool();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.dryRun = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): DeleteForeignVolumeRequest {
+    return {
+      source: isSet(object.source) ? globalThis.String(object.source) : "",
+      node: isSet(object.node) ? globalThis.String(object.node) : "",
+      force: isSet(object.force) ? globalThis.Boolean(object.force) : false,
+      dryRun: isSet(object.dryRun)
+        ? globalThis.Boolean(object.dryRun)
+        : isSet(object.dry_run)
+        ? globalThis.Boolean(object.dry_run)
+        : false,
+    };
+  },
+
+  toJSON(message: DeleteForeignVolumeRequest): unknown {
+    const obj: any = {};
+    if (message.source !== "") {
+      obj.source = message.source;
+    }
+    if (message.node !== "") {
+      obj.node = message.node;
+    }
+    if (message.force !== false) {
+      obj.force = message.force;
+    }
+    if (message.dryRun !== false) {
+      obj.dryRun = message.dryRun;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<DeleteForeignVolumeRequest>, I>>(base?: I): DeleteForeignVolumeRequest {
+    return DeleteForeignVolumeRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<DeleteForeignVolumeRequest>, I>>(object: I): DeleteForeignVolumeRequest {
+    const message = createBaseDeleteForeignVolumeRequest();
+    message.source = object.source ?? "";
+    message.node = object.node ?? "";
+    message.force = object.force ?? false;
+    message.dryRun = object.dryRun ?? false;
+    return message;
+  },
+};
+
+function createBaseDeleteForeignVolumeResponse(): DeleteForeignVolumeResponse {
+  return { foreignVolume: undefined };
+}
+
+export const DeleteForeignVolumeResponse: MessageFns<DeleteForeignVolumeResponse> = {
+  encode(message: DeleteForeignVolumeResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.foreignVolume !== undefined) {
+      ForeignVolume.encode(message.foreignVolume, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): DeleteForeignVolumeResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseDeleteForeignVolumeResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.foreignVolume = ForeignVolume.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): DeleteForeignVolumeResponse {
+    return {
+      foreignVolume: isSet(object.foreignVolume)
+        ? ForeignVolume.fromJSON(object.foreignVolume)
+        : isSet(object.foreign_volume)
+        ? ForeignVolume.fromJSON(object.foreign_volume)
+        : undefined,
+    };
+  },
+
+  toJSON(message: DeleteForeignVolumeResponse): unknown {
+    const obj: any = {};
+    if (message.foreignVolume !== undefined) {
+      obj.foreignVolume = ForeignVolume.toJSON(message.foreignVolume);
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<DeleteForeignVolumeResponse>, I>>(base?: I): DeleteForeignVolumeResponse {
+    return DeleteForeignVolumeResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<DeleteForeignVolumeResponse>, I>>(object: I): DeleteForeignVolumeResponse {
+    const message = createBaseDeleteForeignVolumeResponse();
+    message.foreignVolume = (object.foreignVolume !== undefined && object.foreignVolume !== null)
+      ? ForeignVolume.fromPartial(object.foreignVolume)
+      : undefined;
+    return message;
+  },
+};
+
 function createBaseCreateVolumeRequest(): CreateVolumeRequest {
   return {
     name: "",
@@ -7665,6 +8816,47 @@ export const VolumeServiceService = {
     responseSerialize: (value: CloneVolumeResponse): Buffer => Buffer.from(CloneVolumeResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): CloneVolumeResponse => CloneVolumeResponse.decode(value),
   },
+  /** Asks the nodes for volume data that no record describes, and says which copy of each is newest. */
+  listForeignVolumes: {
+    path: "/keelson.v1.VolumeService/ListForeignVolumes" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ListForeignVolumesRequest): Buffer =>
+      Buffer.from(ListForeignVolumesRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ListForeignVolumesRequest => ListForeignVolumesRequest.decode(value),
+    responseSerialize: (value: ListForeignVolumesResponse): Buffer =>
+      Buffer.from(ListForeignVolumesResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ListForeignVolumesResponse => ListForeignVolumesResponse.decode(value),
+  },
+  /**
+   * Creates a volume from a copy of a foreign volume, which stays unchanged. NOT_FOUND if no node
+   * has it, ALREADY_EXISTS if the name is in use, and FAILED_PRECONDITION if the copy is in use or
+   * not known to be the newest.
+   */
+  adoptVolume: {
+    path: "/keelson.v1.VolumeService/AdoptVolume" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: AdoptVolumeRequest): Buffer => Buffer.from(AdoptVolumeRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): AdoptVolumeRequest => AdoptVolumeRequest.decode(value),
+    responseSerialize: (value: AdoptVolumeResponse): Buffer => Buffer.from(AdoptVolumeResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): AdoptVolumeResponse => AdoptVolumeResponse.decode(value),
+  },
+  /**
+   * Deletes the copies of a foreign volume, with their snapshots. NOT_FOUND if no node has it, and
+   * FAILED_PRECONDITION if it is in use, or no adopted volume has its data.
+   */
+  deleteForeignVolume: {
+    path: "/keelson.v1.VolumeService/DeleteForeignVolume" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: DeleteForeignVolumeRequest): Buffer =>
+      Buffer.from(DeleteForeignVolumeRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): DeleteForeignVolumeRequest => DeleteForeignVolumeRequest.decode(value),
+    responseSerialize: (value: DeleteForeignVolumeResponse): Buffer =>
+      Buffer.from(DeleteForeignVolumeResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): DeleteForeignVolumeResponse => DeleteForeignVolumeResponse.decode(value),
+  },
   /**
    * Streams a temporary snapshot of the volume as a qcow2 file. FAILED_PRECONDITION if no snapshot
    * can be taken or another export is running, ABORTED if the export fails later.
@@ -7742,6 +8934,19 @@ export interface VolumeServiceServer extends UntypedServiceImplementation {
   resolveSplitBrain: handleUnaryCall<ResolveSplitBrainRequest, ResolveSplitBrainResponse>;
   /** Creates a point-in-time clone of a volume. ALREADY_EXISTS if the name is in use. */
   cloneVolume: handleUnaryCall<CloneVolumeRequest, CloneVolumeResponse>;
+  /** Asks the nodes for volume data that no record describes, and says which copy of each is newest. */
+  listForeignVolumes: handleUnaryCall<ListForeignVolumesRequest, ListForeignVolumesResponse>;
+  /**
+   * Creates a volume from a copy of a foreign volume, which stays unchanged. NOT_FOUND if no node
+   * has it, ALREADY_EXISTS if the name is in use, and FAILED_PRECONDITION if the copy is in use or
+   * not known to be the newest.
+   */
+  adoptVolume: handleUnaryCall<AdoptVolumeRequest, AdoptVolumeResponse>;
+  /**
+   * Deletes the copies of a foreign volume, with their snapshots. NOT_FOUND if no node has it, and
+   * FAILED_PRECONDITION if it is in use, or no adopted volume has its data.
+   */
+  deleteForeignVolume: handleUnaryCall<DeleteForeignVolumeRequest, DeleteForeignVolumeResponse>;
   /**
    * Streams a temporary snapshot of the volume as a qcow2 file. FAILED_PRECONDITION if no snapshot
    * can be taken or another export is running, ABORTED if the export fails later.
@@ -8018,6 +9223,61 @@ export interface VolumeServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: CloneVolumeResponse) => void,
+  ): ClientUnaryCall;
+  /** Asks the nodes for volume data that no record describes, and says which copy of each is newest. */
+  listForeignVolumes(
+    request: ListForeignVolumesRequest,
+    callback: (error: ServiceError | null, response: ListForeignVolumesResponse) => void,
+  ): ClientUnaryCall;
+  listForeignVolumes(
+    request: ListForeignVolumesRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ListForeignVolumesResponse) => void,
+  ): ClientUnaryCall;
+  listForeignVolumes(
+    request: ListForeignVolumesRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ListForeignVolumesResponse) => void,
+  ): ClientUnaryCall;
+  /**
+   * Creates a volume from a copy of a foreign volume, which stays unchanged. NOT_FOUND if no node
+   * has it, ALREADY_EXISTS if the name is in use, and FAILED_PRECONDITION if the copy is in use or
+   * not known to be the newest.
+   */
+  adoptVolume(
+    request: AdoptVolumeRequest,
+    callback: (error: ServiceError | null, response: AdoptVolumeResponse) => void,
+  ): ClientUnaryCall;
+  adoptVolume(
+    request: AdoptVolumeRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: AdoptVolumeResponse) => void,
+  ): ClientUnaryCall;
+  adoptVolume(
+    request: AdoptVolumeRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: AdoptVolumeResponse) => void,
+  ): ClientUnaryCall;
+  /**
+   * Deletes the copies of a foreign volume, with their snapshots. NOT_FOUND if no node has it, and
+   * FAILED_PRECONDITION if it is in use, or no adopted volume has its data.
+   */
+  deleteForeignVolume(
+    request: DeleteForeignVolumeRequest,
+    callback: (error: ServiceError | null, response: DeleteForeignVolumeResponse) => void,
+  ): ClientUnaryCall;
+  deleteForeignVolume(
+    request: DeleteForeignVolumeRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: DeleteForeignVolumeResponse) => void,
+  ): ClientUnaryCall;
+  deleteForeignVolume(
+    request: DeleteForeignVolumeRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: DeleteForeignVolumeResponse) => void,
   ): ClientUnaryCall;
   /**
    * Streams a temporary snapshot of the volume as a qcow2 file. FAILED_PRECONDITION if no snapshot
