@@ -20,6 +20,9 @@ const REMOVED = [
   'volume create --no-tie-breaker',
 ]
 
+/** Replaced by `cluster differences`. */
+const isReplaced = (line: string): boolean => line.includes('cluster deletions')
+
 it('the current CLI accepts every command and flag of the previous release', async () => {
   const lines = recorded.flatMap(({ flags, names }) => [
     ...names,
@@ -32,7 +35,9 @@ it('the current CLI accepts every command and flag of the previous release', asy
   const versioned = await parseCommand('placement policy show --version 3'.split(' '))
   expect(versioned?.values.version).toBe(3)
 
-  for (const line of new Set(lines.filter((one) => !one.endsWith('--version=')))) {
+  for (const line of new Set(
+    lines.filter((one) => !one.endsWith('--version=') && !isReplaced(one)),
+  )) {
     const result = await parseCommand(line.replace(/=$/, '').split(' ')).then(
       (command) => (command ? 'runs' : 'prints help'),
       String,
@@ -49,7 +54,7 @@ it('the current CLI runs every example command of the previous release', async (
   const examples = [...new Set(recorded.flatMap((one) => one.examples))]
     // The upgrade step of 0.6.0: a child tenant names its parent.
     .map((line) => line.replace(/^(.*tenant create (\w+)-\w+)/, '$1 --parent $2'))
-    .filter((line) => !current.has(line))
+    .filter((line) => !current.has(line) && !isReplaced(line))
 
   await using cluster = await startExampleCluster()
 

@@ -219,6 +219,8 @@ export const QUESTIONS: Readonly<Record<string, object | ((answers: Answers) => 
   ForgetCoordinator: { address: '127.0.0.1:1', dryRun },
   ShutDownCluster: { force: true, dryRun },
   StartCluster: { dryRun },
+  GetDifferences: {},
+  AcceptDifferences: { offNodes: [], dryRun },
   ListHeldDeletions: {},
   ConfirmHeldDeletions: { subject: 'volume/missing', dryRun },
   RotateCa: { dryRun: true },

@@ -25,6 +25,7 @@ import {
   convergedReport,
   drbdOf,
   helloOf,
+  reportOf,
   updateGuests,
 } from '../../coordinator/src/testing/index.ts'
 import type { BackupStore } from './backup-store.ts'
@@ -49,6 +50,7 @@ export interface TestAgent {
   /** `news` overrides fields of its Hello. */
   connect(term: Term, news?: Partial<Hello>): Promise<void>
   disconnect(): void
+  loseLedger(): void
   isConnected(): boolean
   /** Whether it has a change to report. */
   hasNews(): boolean
@@ -70,7 +72,6 @@ export interface TestAgent {
 
 /** How the agents of a cluster behave. */
 export interface TestAgentOptions {
-  readonly reportsStored: boolean
   /** Major version of DRBD. */
   readonly drbd: 8 | 9
   /** In addition to the usual ones. With "transfer", unreplicated volumes can move. */
@@ -106,7 +107,7 @@ const NICS = {
 export function createTestAgent(
   node: string,
   problems: string[],
-  { capabilities, drbd, reportsStored }: TestAgentOptions,
+  { capabilities, drbd }: TestAgentOptions,
   backupStore: BackupStore,
   original?: TestAgent,
 ): TestAgent {
@@ -116,10 +117,13 @@ export function createTestAgent(
   let desired = original?.desired()
   let link: { readonly term: Term; readonly session: AgentSession } | undefined
   let hasNews = false
+  let isOnHold = false
   let quorum: { readonly quorum?: boolean; readonly suspended?: readonly string[] } = {}
   let pools: PoolBehavior = { reflink: true, isSlow: false }
 
   function take(message: CoordinatorMessage): boolean {
+    if (message.type === 'welcome') isOnHold = message.welcome.hold !== undefined
+
     if (message.type === 'desired') desired = message.desired
     else if (message.type === 'delta') desired = withDelta(desired, message.delta)
     else return true
@@ -174,12 +178,12 @@ export function createTestAgent(
     hasNews: () => hasNews && link !== undefined,
     isConnected: () => link !== undefined,
     async connect(term, news) {
-      const session = term.dispatcher.accept({
+      const session: AgentSession = term.dispatcher.accept({
         node,
         address: '',
         offer: take,
         close: () => {
-          link = undefined
+          if (link?.session === session) link = undefined
         },
       })
 
@@ -189,6 +193,8 @@ export function createTestAgent(
         clusterId: desired?.clusterId ?? '',
         capabilities: [...CAPABILITIES, ...capabilities],
         ledgerGeneration: desired?.generation ?? 0,
+        ...(desired?.position && { ledgerPosition: desired.position }),
+        summarizesLedger: true,
         replication: { ...drbdOf(node, drbd), address: `198.51.100.1${node.slice(1)}` },
         cpuCount: 64,
         memoryBytes: 2 ** 37,
@@ -199,10 +205,14 @@ export function createTestAgent(
 
       await session.receive({ type: 'hello', hello })
       await session.receive({ type: 'inventory', sections: [NICS] })
-      if (!desired) return
+      if (!desired && !isOnHold) return
 
-      const stored = reportsStored && { stored: summarizeStoredState(desired) }
-      await session.receive({ type: 'observed', observed: { ...observe(term), ...stored } })
+      const observed = desired ? observe(term) : reportOf({ full: true })
+      const stored = isOnHold && { stored: summarizeStoredState(desired, node) }
+      await session.receive({ type: 'observed', observed: { ...observed, ...stored } })
+    },
+    loseLedger() {
+      desired = undefined
     },
     disconnect() {
       link?.session.ended()

@@ -1,8 +1,9 @@
 /** Whether backups protect their sources after lost data, clock jumps, restores and deletions. */
+
 import type { ListBackupCoverageResponse } from '@keelson/shared/api'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { asRestored } from '../../coordinator/src/server/offline-store.ts'
 import { type BackupCluster, startBackupCluster } from './backup-cluster.ts'
+import { restoreBackup } from './restored.ts'
 
 const MIB = 2 ** 20
 const HOUR_MS = 3_600_000
@@ -124,7 +125,7 @@ describe('backup retention', () => {
     const [name] = backups()
     const old = [...(await cluster.records())]
     await cluster.call('UpdateLabels', { kind: 'backup', name, ...PIN })
-    await cluster.restart(new Map(old.map(([key, text]) => [key, asRestored(key, text)])))
+    await restoreBackup(cluster, new Map(old))
     await cluster.connect()
     await runPlan()
     await runPlan()

@@ -1,8 +1,9 @@
 /** The life of a volume's backups in a whole coordinator: chains, faults and cleanup. */
+
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { asRestored } from '../../coordinator/src/server/offline-store.ts'
 import { type BackupCluster, SECRETS, startBackupCluster } from './backup-cluster.ts'
 import { vm } from './examples.ts'
+import { acceptDifferences, restoreBackup } from './restored.ts'
 
 const MIB = 2 ** 20
 let cluster: BackupCluster
@@ -301,11 +302,14 @@ describe('a restore', () => {
     const old = [...(await cluster.records())]
     await heal()
     cluster.store.log.length = 0
-    await cluster.restart(new Map(old.map(([key, text]) => [key, asRestored(key, text)])))
+    await restoreBackup(cluster, new Map(old))
     await cluster.connect()
+    await acceptDifferences(cluster)
     await cluster.wait(3)
     expect([tasks(), cluster.status('b')?.phase]).toEqual([['Delete'], 'Failed'])
-    expect(cluster.state.volumes.get('copy')?.status.phase).toBe('Ready')
+    expect(cluster.state.volumes.get('copy')?.status.conditions).toContainEqual(
+      expect.objectContaining({ type: 'DataForeign' }),
+    )
     await cluster.run('ScanBackupTarget', { name: 'nas' })
     expect(cluster.status('b')?.phase).toBe('Ready')
   })

@@ -71,7 +71,6 @@ export interface TestCluster extends AsyncDisposable {
   fork(seed: number): Promise<TestCluster>
 }
 
-/** Without `reportsStored`, agents report as those of 0.2.0 do. */
 interface ClusterOptions extends Partial<TestAgentOptions> {
   /** Verifies all invariants after every transaction; the default is yes. */
   readonly checked?: boolean
@@ -96,7 +95,7 @@ export async function startCluster(options: ClusterOptions = {}): Promise<TestCl
 
 async function startCoordinator(options: ClusterOptions, origin?: Origin): Promise<TestCluster> {
   const { backupStore = createBackupStore(), checked = true, nodeCount = 4, seed = 1 } = options
-  const { capabilities = [], drbd = 9, reportsStored = true } = options
+  const { capabilities = [], drbd = 9 } = options
   const [clock, rng] = [createFakeClock(origin), seededRng(seed)]
   const problems: string[] = []
   const log = createLogger({
@@ -129,13 +128,7 @@ async function startCoordinator(options: ClusterOptions, origin?: Origin): Promi
   const agents = state.nodes
     .sortedIds()
     .map((node, index) =>
-      createTestAgent(
-        node,
-        problems,
-        { capabilities, drbd, reportsStored },
-        backupStore,
-        origin?.agents[index],
-      ),
+      createTestAgent(node, problems, { capabilities, drbd }, backupStore, origin?.agents[index]),
     )
 
   // Nothing is uploaded, so the directory is never created.
@@ -190,6 +183,14 @@ async function startCoordinator(options: ClusterOptions, origin?: Origin): Promi
     },
     async connect(some = agents) {
       for (const agent of some) await agent.connect(terms.current())
+
+      // A hold that begins or ends with one Hello ends the sessions before it.
+      await clock.advance(25)
+
+      for (const agent of some.filter((one) => !one.isConnected())) {
+        await agent.connect(terms.current())
+      }
+
       await cluster.wait(2)
     },
     async fork(seed) {

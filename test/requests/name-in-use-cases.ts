@@ -193,6 +193,7 @@ export const OTHER_METHODS: Readonly<Record<string, string>> = {
   'writes to an existing object each time; see retries.test.ts and boot-disk.test.ts': `
     ReinstallVirtualMachine RescueVirtualMachine RollbackSnapshot RollbackVirtualMachine`,
   'acts on existing objects, and captures no data': `
+    AcceptDifferences
     AddReplica AdoptDisk ApplyRebalance AttachVolume CancelOperation ConfirmHeldDeletions
     ConfirmNodeOff DetachVolume DrainDisk DrainNode ForgetCoordinator GrantQuota LocateDisk
     MigrateVolume MoveReplica MoveVirtualMachine PauseRebalance PowerVirtualMachine

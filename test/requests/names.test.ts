@@ -386,6 +386,7 @@ it('every API field that is named after a tenant-owned kind is declared for tena
     'HeldDeletion.subject',
     'MachineReadings.foreignMachines',
     'NetworkSpec.physicalNetwork',
+    'StateDifference.subject',
     'UserToken.oidcSubject',
   ])
 })

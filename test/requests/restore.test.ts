@@ -1,8 +1,10 @@
-/** A coordinator that was restored from a backup learns where VMs run before it starts any. */
+/** A coordinator whose state is older than its nodes is on hold until an administrator decides. */
+import type { DifferenceReport } from '@keelson/shared/model'
 import { expect, it } from 'vitest'
-import { asRestored } from '../../coordinator/src/server/offline-store.ts'
+import { restoredWithoutLog } from '../../coordinator/src/kinds/index.ts'
 import { type Records, startCluster, type TestCluster } from './cluster.ts'
-import { network, nic, REMOTE_CLASS, vm } from './examples.ts'
+import { createRoutedVm, EXTERNAL, network, nic, vm } from './examples.ts'
+import { acceptDifferences, restoreBackup } from './restored.ts'
 
 const DISK = {
   name: 'root',
@@ -10,6 +12,8 @@ const DISK = {
     spec: { sizeBytes: 2 ** 20, replicas: 3, storageClass: 'remote', nodes: ['n0', 'n1', 'n2'] },
   },
 }
+
+const ON_HOLD = { code: 'FAILED_PRECONDITION', reason: 'on-hold' }
 
 /** Runs VM "web" on n0, and returns the records of that moment. */
 async function backUp(cluster: TestCluster): Promise<Records> {
@@ -27,230 +31,203 @@ async function move(cluster: TestCluster, toNode: string): Promise<void> {
   expect(nodesWithGuests(cluster)).toEqual([toNode])
 }
 
-const restore = (cluster: TestCluster, backup: Records): Promise<void> =>
-  cluster.restart(new Map([...backup].map(([key, text]) => [key, asRestored(key, text)])))
-
 const nodesWithGuests = ({ agents }: TestCluster): readonly string[] =>
   agents.filter(({ guests }) => guests.size > 0).map(({ node }) => node)
 
+const reportOf = async ({ call }: TestCluster): Promise<DifferenceReport> =>
+  ((await call('GetDifferences', {})) as { report: DifferenceReport }).report
+
+const reasonsOf = async (cluster: TestCluster): Promise<readonly string[]> =>
+  (await cluster.findings()).map(({ reason }) => reason)
+
+const createTenant = ({ call }: TestCluster) =>
+  call('CreateTenant', { name: 'next', spec: { quota: {} } })
+
+function patch(records: Records, key: string, change: (record: never) => object): Records {
+  const stored = JSON.parse(records.get(key)!)
+  return records.set(key, JSON.stringify({ ...stored, r: change(stored.r as never) }))
+}
+
 it.each([
-  { when: 'its old node reports first', to: 'n1', order: [0, 2, 3, 1] },
-  { when: 'its new node reports first', to: 'n1', order: [1, 2, 3, 0] },
-  { when: 'it got a diskless replica', to: 'n3', order: [0, 1, 2, 3] },
-  { when: 'the agents are of 0.2.0', to: 'n1', order: [0, 1, 2, 3], isOld: true },
-  { when: 'the store was rolled back directly', to: 'n1', order: [0, 1, 2, 3], isRaw: true },
+  { how: 'restored', restore: restoreBackup },
+  {
+    how: 'rolled back',
+    restore: (cluster: TestCluster, backup: Records) => cluster.restart(backup),
+  },
 ])(
-  'after a cluster restore, finds a VM that has migrated since the backup, when $when',
-  async ({ isOld, isRaw, order, to }) => {
-    await using cluster = await startCluster({ reportsStored: !isOld })
+  'a state that was $how orders nothing until the differences are accepted',
+  async ({ restore }) => {
+    await using cluster = await startCluster()
     const backup = await backUp(cluster)
-    await move(cluster, to)
-    await (isRaw ? cluster.restart(backup) : restore(cluster, backup))
+    await move(cluster, 'n1')
+    const orders = cluster.agents.map((agent) => agent.desired())
 
-    for (const index of order) {
-      await cluster.connect([cluster.agents[index]!])
-      await cluster.wait(16)
-      expect(nodesWithGuests(cluster)).toEqual([to])
-    }
+    await restore(cluster, backup)
+    await cluster.connect()
+    await cluster.wait(30)
+    expect(cluster.agents.map((agent) => agent.desired())).toEqual(orders)
+    expect(await reasonsOf(cluster)).toContain('NodeAhead')
+    await expect(createTenant(cluster)).rejects.toMatchObject(ON_HOLD)
 
+    // The hold is in the store, so it does not depend on who connects to the next leader.
+    await cluster.restart(await cluster.records())
+    await expect(createTenant(cluster)).rejects.toMatchObject(ON_HOLD)
+    await cluster.connect()
+
+    const { differences, id } = await reportOf(cluster)
+    expect(differences).toContainEqual({
+      subject: 'vm/web',
+      found: 'it is on n1 instead of n0',
+      outcome: 'its record follows',
+    })
+
+    await cluster.call('AcceptDifferences', { dryRun: true })
+    await expect(cluster.call('AcceptDifferences', { reportId: 'old' })).rejects.toThrow('changed')
+    expect(await reportOf(cluster)).toMatchObject({ id, onHold: true })
+
+    await acceptDifferences(cluster)
+    await cluster.wait(11)
     expect(cluster.state.virtualMachines.get('web')!.status).toMatchObject({
-      node: to,
+      node: 'n1',
       phase: 'Running',
     })
-    expect(cluster.state.volumes.get('web-root')!.status.attachments).toMatchObject([{ node: to }])
     expect([await cluster.findings(), cluster.problems]).toEqual([[], []])
     await move(cluster, 'n2')
   },
 )
 
-it('a restored coordinator waits for an unreachable node that may run a VM, and leaves the VM stopped once the node is confirmed off', async () => {
+it('gives the floating IP of a newer VM to nobody before an administrator has read of it', async () => {
   await using cluster = await startCluster()
-  const backup = await backUp(cluster)
-  await move(cluster, 'n3')
-  await restore(cluster, backup)
-
-  const others = cluster.agents.slice(0, 3)
-  await cluster.connect(others)
-  await cluster.restart(await cluster.records())
-  await cluster.connect(others)
-  await cluster.wait(20)
-  expect(await cluster.findings()).toContainEqual(
-    expect.objectContaining({ reason: 'RestoreAwaitsNode' }),
-  )
-  await expect(cluster.call('CreateVirtualMachine', vm('db', nic('lan')))).rejects.toThrow(
-    'restored from a backup',
-  )
-  await cluster.call('ConfirmNodeOff', { name: 'n3' })
-  await cluster.wait(3)
-  expect(cluster.state.virtualMachines.get('web')!.status.phase).toBe('Stopped')
-  expect(nodesWithGuests(cluster)).toEqual(['n3'])
-  await cluster.call('UpdateVirtualMachine', { name: 'web', runPolicy: 'RUN_POLICY_ALWAYS' })
-  expect(cluster.state.virtualMachines.get('web')!.status.phase).toBe('Running')
-})
-
-it('a cluster restore keeps a VM running that was started and given a new address after the backup', async () => {
-  await using cluster = await startCluster()
-  await cluster.call('CreateNetwork', network('lan', '10.1.0'))
-  await cluster.call(
-    'CreateVirtualMachine',
-    vm('web', { ...nic('lan'), runPolicy: 'RUN_POLICY_HALTED' }),
-  )
-
   const backup = await cluster.records()
-  const expectedResourceVersion = cluster.state.virtualMachines.get('web')!.meta.resourceVersion
-  await cluster.call('UpdateVirtualMachine', {
-    ...vm('web', nic('lan', '10.1.0.3')),
-    expectedResourceVersion,
-  })
-  await restore(cluster, backup)
-  await cluster.connect()
-  expect(cluster.state.virtualMachines.get('web')!.status).toMatchObject({
-    phase: 'Running',
-    interfaces: [{ ipAddresses: ['10.1.0.3'] }],
-  })
-})
-
-it('a cluster restore reserves the addresses and network segments of resources created after the backup', async () => {
-  await using cluster = await startCluster()
-  const { call } = cluster
-  const backup = await backUp(cluster)
-  await call('CreateNetwork', network('late', '10.2.0'))
-
-  const interfaces = ['lan', 'late'].map((name) => ({ name, network: name }))
-  await call('CreateVirtualMachine', vm('late', { interfaces, rules: { nodes: ['n3'] } }))
-
-  const { uid } = cluster.state.virtualMachines.get('late')!.meta
-  await restore(cluster, backup)
-  await cluster.connect()
-  expect(await cluster.findings()).toMatchObject([
-    { summary: 'VM late is unmanaged', command: `keelson vm delete ${uid} --force` },
-  ])
-  expect(await call('CreateNetwork', network('next', '10.3.0'))).toMatchObject({
-    network: { status: { vni: 3 } },
-  })
-
-  const next = vm('next', nic('lan', '10.1.0.3'))
-  await expect(call('CreateVirtualMachine', next)).rejects.toMatchObject({ code: 'ALREADY_EXISTS' })
-  await expect(call('DeleteVirtualMachine', { name: uid, force: true }, 'shop')).rejects.toThrow()
-  expect(nodesWithGuests(cluster)).toEqual(['n0', 'n3'])
-  await call('DeleteVirtualMachine', { name: uid, force: true })
-  expect([nodesWithGuests(cluster), await cluster.findings()]).toEqual([['n0'], []])
-  await call('CreateVirtualMachine', next)
-})
-
-it('after a cluster restore, asks for confirmation before deleting a replica that has moved away and back since the backup', async () => {
-  await using cluster = await startCluster()
-  const { agents, call, wait } = cluster
-  const intentsOnN0 = () => agents[0]!.desired()!.replicas.map(({ intent }) => intent)
-  const held = [{ subject: 'volume/data', node: 'n0' }]
-  await call('UpdateNode', { name: 'n3', schedulable: false })
-  await call('CreateVolume', { name: 'data', spec: { sizeBytes: 2 ** 20, replicas: 3 } })
-  await call('UpdateNode', { name: 'n3', schedulable: true })
-  await wait(2)
-
-  await cluster.submit('MoveReplica', { volume: 'data', fromNode: 'n0', toNode: 'n3' })
-
-  const backup = await cluster.records()
-  await wait(10)
-  await call('MoveReplica', { volume: 'data', fromNode: 'n3', toNode: 'n0' })
-  await wait(10)
-  expect(intentsOnN0()).toEqual(['Present'])
-
-  await restore(cluster, backup)
-  await cluster.connect()
-  await wait(10)
-  await cluster.failOver()
-  await call('ConfirmHeldDeletions', { subject: 'volume/data', dryRun: true })
-  await expect(
-    call('ConfirmHeldDeletions', { subject: 'volume/data', node: 'n1' }),
-  ).rejects.toThrow('no deletion')
-  expect(intentsOnN0()).toEqual([])
-  expect(await call('ListHeldDeletions', {})).toMatchObject({ deletions: held })
-  expect(await cluster.findings()).toContainEqual(
-    expect.objectContaining({ reason: 'RestoreHoldsDeletions' }),
-  )
-
-  await call('ConfirmHeldDeletions', { subject: 'volume/data' })
-  await wait(5)
-  await call('DeleteVolume', { name: 'data' })
-  await wait(2)
-  expect([cluster.state.volumes.size, await cluster.findings(), cluster.problems]).toEqual([
-    0,
-    [],
-    [],
-  ])
-})
-
-it('after a cluster restore, completes a VM reinstall that had ended since the backup, although the nodes report late', async () => {
-  await using cluster = await startCluster()
-  const { agents, call, wait } = cluster
-  const status = () => cluster.state.virtualMachines.get('web')!.status
-  await backUp(cluster)
-  await call('CreateImage', {
-    name: 'os',
-    spec: { url: 'https://images.invalid/os', sha256: 'a'.repeat(64) },
-  })
-  await call('ReinstallVirtualMachine', { name: 'web', image: 'os' })
-
-  for (
-    let second = 0;
-    !cluster.state.table('virtualMachine').get('web')!.bootChange!.halted;
-    second++
-  ) {
-    expect(second).toBeLessThan(60)
-    await wait(1)
-  }
-
-  const backup = await cluster.records()
-  await wait(15)
-
-  const { volume } = status().disks[0]!
-  expect(volume).not.toBe('web-root')
-
-  await restore(cluster, backup)
-  await cluster.clock.advance(11 * 60_000)
-  await cluster.connect(agents)
-  await wait(30)
-  expect(status()).toMatchObject({ phase: 'Running', disks: [{ volume }] })
-  expect(cluster.state.volumes.get(volume)!.status.phase).toBe('Ready')
-})
-
-it('after a cluster restore, a guest keeps an interface that was added since the backup until the guest restarts', async () => {
-  await using cluster = await startCluster()
-  const agent = cluster.agents[0]!
-  const spec = () => agent.desired()!.items!.find(({ kind }) => kind === 'machine')!.spec
-  const backup = await backUp(cluster)
-  const interfaces = [
-    { name: 'eth0', network: 'lan' },
-    { name: 'second', network: 'lan' },
-  ]
-
-  const expectedResourceVersion = cluster.state.virtualMachines.get('web')!.meta.resourceVersion
-  await cluster.call('UpdateVirtualMachine', {
-    ...vm('web', { interfaces, disks: [DISK] }),
-    expectedResourceVersion,
-  })
-  agent.setStatus('machine', { state: 'Running', startedAt: 1 })
-
-  await restore(cluster, backup)
-  await cluster.connect()
-  await cluster.wait(5)
-  expect(spec()).toMatchObject({ keepsDevices: true })
-
-  agent.setStatus('machine', { state: 'Running', startedAt: 2 })
+  await createRoutedVm(cluster)
   await cluster.wait(2)
-  expect(spec()).not.toMatchObject({ keepsDevices: true })
+
+  // The nodes that know of it connect last.
+  await restoreBackup(cluster, backup)
+  await cluster.wait(60)
+  const create = () => cluster.call('CreateNetwork', network('out', '192.0.2', EXTERNAL))
+  await expect(create()).rejects.toMatchObject(ON_HOLD)
+  expect(await reasonsOf(cluster)).toContain('RestoreAwaitsNode')
+
+  await cluster.connect()
+  await expect(create()).rejects.toMatchObject(ON_HOLD)
+  expect((await reportOf(cluster)).differences.map(({ subject }) => subject)).toEqual([
+    'address/192.0.2.9',
+    'network/lan',
+
+    'router/edge',
+    'vm/web',
+  ])
+
+  await acceptDifferences(cluster)
+  expect(nodesWithGuests(cluster)).toEqual([])
+  await create()
 })
 
-it('after a cluster restore, does not hold back a deletion that a user requests before all nodes have reported', async () => {
+it('accepts only when each node has reported or is confirmed to be off', async () => {
   await using cluster = await startCluster()
-  await cluster.call('CreateStorageClass', REMOTE_CLASS)
-  await cluster.call('CreateVolume', { name: 'data', spec: DISK.newVolume.spec })
-  await restore(cluster, await cluster.records())
-  await cluster.agents[0]!.connect(cluster.term())
+  const backup = await backUp(cluster)
+  await move(cluster, 'n1')
+  await restoreBackup(cluster, backup)
+  await cluster.connect(cluster.agents.filter(({ node }) => node !== 'n1'))
 
-  await cluster.submit('DeleteVolume', { name: 'data' })
-  await cluster.connect(cluster.agents.slice(1))
+  const accept = (...offNodes: string[]) => cluster.call('AcceptDifferences', { offNodes })
+  await expect(accept()).rejects.toThrow('node "n1" has not reported')
+  await expect(accept('n1', 'n2')).rejects.toThrow('node "n2" is connected')
+  await expect(accept('n1', 'n9')).rejects.toThrow('does not exist')
+
+  await accept('n1')
+  await cluster.connect(cluster.agents.filter(({ node }) => node !== 'n1'))
+  await cluster.wait(30)
+  expect(cluster.state.virtualMachines.get('web')!.spec.runPolicy).toBe('Halted')
+  await expect(accept()).rejects.toThrow('no node is ahead')
+
+  // It returns with what it has seen, and needs a decision of its own.
+  await cluster.connect()
+  expect(await reportOf(cluster)).toMatchObject({ onHold: true, aheadNodes: ['n1'] })
+  await cluster.connect()
+  await acceptDifferences(cluster)
+  expect(nodesWithGuests(cluster)).toEqual([])
+})
+
+it('does not trust the replicas of nodes that have all lost their ledgers', async () => {
+  await using cluster = await startCluster()
+  await restoreBackup(cluster, await backUp(cluster))
+  for (const agent of cluster.agents) agent.loseLedger()
+
+  await cluster.connect()
+  expect((await reportOf(cluster)).differences).toContainEqual(
+    expect.objectContaining({ subject: 'volume/web-root', found: expect.stringContaining('lost') }),
+  )
+})
+
+it('holds only the node that claims a position which no coordinator has issued', async () => {
+  await using cluster = await startCluster()
+  const forger = cluster.agents[3]!
+  const ledgerPosition = { term: 'invented', sequence: 1e9, seal: 'x' }
+  await forger.connect(cluster.term(), { ledgerPosition, ledgerGeneration: 1e9 })
+
+  expect(await reportOf(cluster)).toMatchObject({ onHold: false, aheadNodes: ['n3'] })
+  await createTenant(cluster)
+
+  await cluster.call('RevokeNodeCertificate', { node: 'n3' })
+  expect(await reasonsOf(cluster)).not.toContain('NodeAhead')
+})
+
+it('compares generations for the ledgers of 0.5.0, whose agents have to be upgraded to accept', async () => {
+  await using cluster = await startCluster()
+  const backup = await backUp(cluster)
+  await move(cluster, 'n1')
+  await cluster.restart(backup)
+
+  const old = { ledgerPosition: undefined, summarizesLedger: undefined } as never
+  for (const agent of cluster.agents) await agent.connect(cluster.term(), old)
+
+  await expect(createTenant(cluster)).rejects.toMatchObject(ON_HOLD)
+  await expect(cluster.call('AcceptDifferences', {})).rejects.toThrow('has not reported')
+})
+
+it('holds a store in which 0.5.0 holds a deletion, and keeps that data', async () => {
+  await using cluster = await startCluster()
+  await cluster.call('CreateVolume', { name: 'data', spec: { sizeBytes: 2 ** 20, nodes: ['n0'] } })
+  const { uid } = cluster.state.volumes.get('data')!.meta
+  cluster.agents[0]!.disconnect()
+  await cluster.call('DeleteVolume', { name: 'data' })
+
+  const records = await cluster.records()
+  await cluster.restart(
+    patch(records, 'node/n0', (node: object) => ({ ...node, protectedData: [uid] })),
+  )
+  await cluster.connect()
+  expect(await reasonsOf(cluster)).toContain('RestoreUnfinished')
+  expect(cluster.agents[0]!.desired()!.replicas).toMatchObject([{ intent: 'Present' }])
+
+  await acceptDifferences(cluster)
+  expect([cluster.agents[0]!.desired()!.replicas, cluster.state.volumes.size]).toEqual([[], 0])
+  await createTenant(cluster)
+})
+
+it('cancels the deletion of a tenant that was running in the backup', async () => {
+  await using cluster = await startCluster()
+  await createTenant(cluster)
+  await cluster.call('CreateVolume', { name: 'data', spec: { sizeBytes: 2 ** 20 } }, 'next')
+  await cluster.submit('DeleteTenant', { name: 'next', cascade: true })
+  const backup = await cluster.records()
+  const [operation] = cluster.state.runningOperations()
+  await cluster.submit('CancelOperation', { name: operation!.meta.name })
+
+  await cluster.failOver()
+  await restoreBackup(cluster, backup)
+  await cluster.connect()
+  await acceptDifferences(cluster)
   await cluster.wait(5)
-  expect([cluster.state.volumes.size, await cluster.findings()]).toEqual([0, []])
+  expect(cluster.state.volumes.get('next/data')?.status.phase).toBe('Ready')
+})
+
+it.each([
+  [false, undefined],
+  [true, 'text'],
+])('with keepsTokens %s, a restore stores a token as %s', (keepsTokens, expected) => {
+  const edit = restoredWithoutLog({ keepsTokens })
+  expect([edit('userToken/a', 'text'), edit('joinToken/b', 'text')]).toEqual([expected, expected])
 })

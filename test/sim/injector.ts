@@ -1,6 +1,6 @@
 /** Injects faults that may overlap. A part works again when its last fault has ended. */
 import type { MemoryDisk } from '@keelson/coordinator/store'
-import { asRestored } from '../../coordinator/src/server/offline-store.ts'
+import { restoredWithoutLog } from '../../coordinator/src/kinds/index.ts'
 import { KEEPALIVE } from '../../shared/src/grpc/limits.ts'
 import { recordDestruction } from './consent.ts'
 import type { SimulatedHost } from './host.ts'
@@ -16,6 +16,8 @@ export interface Injector {
   killAgent(node: string): Repair
   /** The node and its disks never return. */
   destroy(node: string): void
+  /** Whether the node is powered off or destroyed. */
+  isOff(node: string): boolean
 
   /** Cuts the node off from the coordinator. */
   cutControl(node: string): Repair
@@ -38,8 +40,11 @@ export interface Injector {
   stopCoordinator(): Repair
   slowStore(delayMs: number): Repair
   failStore(): Repair
-  /** Restarts the coordinator on a copy from `world.disk.clone()`, as `restore` does. */
-  restore(backup: MemoryDisk): void
+  /**
+   * Restarts the coordinator on a copy from `world.disk.clone()`, as a restore without a log does.
+   * `isSilent` leaves the marks out, like the rollback of an etcd snapshot.
+   */
+  restore(backup: MemoryDisk, options?: { readonly isSilent?: boolean }): void
 
   /** Ends all faults, or selects them by their nodes. Those of the coordinator have none. */
   repair(selects?: (nodes: readonly string[]) => boolean): void
@@ -97,6 +102,8 @@ export function createInjector(world: World): Injector {
     world.startCoordinator().catch(() => clock.after(RESTART_MS, startCoordinator))
   }
 
+  const unpowered = new Set<string>()
+
   const faults: Injector = {
     killAgent: (node) =>
       hold('dead agent', [node], () => {
@@ -106,8 +113,10 @@ export function createInjector(world: World): Injector {
     powerOff: (node) =>
       hold('power off', [node], () => {
         hostOf(node).reboot()
-        return faults.killAgent(node)
+        unpowered.add(node)
+        return all([faults.killAgent(node), () => unpowered.delete(node)])
       }),
+    isOff: (node) => unpowered.has(node) || !world.hosts.some(({ name }) => name === node),
     destroy(node) {
       recordDestruction(world, hostOf(node))
       hostOf(node).destroy()
@@ -162,18 +171,20 @@ export function createInjector(world: World): Injector {
       }),
     slowStore: (delayMs) => hold('slow store', [], () => override(world, 'storeDelayMs', delayMs)),
     failStore: () => hold('failing store', [], () => override(world, 'storeFaults', 0.2)),
-    restore(backup) {
+    restore(backup, { isSilent = false } = {}) {
       const restart = faults.stopCoordinator()
       world.note('FAULT older cluster state restored')
 
       const { disk } = world
       world.diskBeforeRestore = disk.clone()
 
+      const edit = restoredWithoutLog({ keepsTokens: false })
       const modRevision = ++disk.revision
       disk.records.clear()
 
       for (const [key, record] of backup.records) {
-        disk.records.set(key, { ...record, modRevision, value: asRestored(key, record.value) })
+        const value = isSilent ? record.value : edit(key, record.value)
+        if (value !== undefined) disk.records.set(key, { ...record, modRevision, value })
       }
 
       clock.after(RESTART_MS, restart)

@@ -1,4 +1,5 @@
 /** The kinds of random run, as described in README.md. */
+import { NO_LOG_MIX } from './overlapping/no-log-mix.ts'
 import { MIX_WITHOUT_RESTORES, simulateOverlapping } from './overlapping/simulate.ts'
 import { STORAGE_MIX } from './overlapping/storage-mix.ts'
 import { simulate, type Verdict } from './simulate.ts'
@@ -11,6 +12,8 @@ export const MIXES: Readonly<Record<string, (seed: number, faultMs: number) => P
     'no-restores': (seed, faultMs) =>
       simulateOverlapping(seed, faultMs, { mix: MIX_WITHOUT_RESTORES }),
     safety: (seed, faultMs) => simulateOverlapping(seed, faultMs, { isSafetyOnly: true }),
+    'no-log': (seed, faultMs) =>
+      simulateOverlapping(seed, faultMs, { mix: NO_LOG_MIX, isSafetyOnly: true }),
     storage: (seed, faultMs) => simulateOverlapping(seed, faultMs, { mix: STORAGE_MIX }),
     status: (seed, faultMs) =>
       simulateOverlapping(seed, faultMs, { mix: STATUS_MIX, isSafetyOnly: true }),

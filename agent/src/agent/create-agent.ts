@@ -87,7 +87,7 @@ export interface AgentStatus {
 }
 
 export interface Agent {
-  readonly cluster: Pick<ClusterView, 'isCoordinatorConnected' | 'standings'>
+  readonly cluster: Pick<ClusterView, 'isCoordinatorConnected' | 'isOnHold' | 'standings'>
   status(): AgentStatus
   /** The last observed state of a local volume, by name; undefined if there is none. */
   volume(name: string): ObservedReplica | undefined
@@ -120,6 +120,8 @@ export function createAgent(deps: AgentDeps): Agent {
     return status?.state === 'Active' && status.sessions === toldBy
   }
 
+  const isOnHold = (): boolean => session?.status().hold !== undefined
+
   const linkAliases = deps.deviceDirectory && createAliasLinker(deps.deviceDirectory)
   let linking: Promise<void> = Promise.resolve()
 
@@ -143,6 +145,7 @@ export function createAgent(deps: AgentDeps): Agent {
     itemDrivers: deps.itemDrivers,
     desired: ledger.current,
     isCurrent,
+    isOnHold,
     recordMade: ledger.recordMade,
     clock,
     rng,
@@ -172,7 +175,7 @@ export function createAgent(deps: AgentDeps): Agent {
   const foreignDataQueue = createKeyedQueue(1)
   const content: SessionContent = {
     hello() {
-      const { clusterId = '', generation = 0 } = ledger.current() ?? {}
+      const { clusterId = '', generation = 0, position } = ledger.current() ?? {}
       const itemKinds = reconciler.itemKinds()
       const hypervisor = reconciler.hypervisor()
       const systemDiskProblem = systemDisk.problem()
@@ -180,6 +183,7 @@ export function createAgent(deps: AgentDeps): Agent {
         node,
         ledgerGeneration: generation,
         clusterId,
+        ...(position && { ledgerPosition: position }),
         ...(hypervisor && { hypervisor }),
         ...(systemDiskProblem && { systemDiskProblem }),
       }
@@ -187,7 +191,7 @@ export function createAgent(deps: AgentDeps): Agent {
       return { ...facts, ...own, ...(itemKinds.length > 0 && { itemKinds }) }
     },
     ledgerGeneration: () => ledger.current()?.generation ?? 0,
-    stored: () => ledger.current() && summarizeStoredState(ledger.current()!),
+    stored: () => summarizeStoredState(ledger.current(), node),
     async store(desired) {
       const teller = session?.status().sessions
       await systemDisk.noteWrite(ledger.store(desired))
@@ -270,6 +274,7 @@ export function createAgent(deps: AgentDeps): Agent {
     },
     cluster: {
       isCoordinatorConnected: isCurrent,
+      isOnHold,
       standings: () =>
         volumeAccessByName(ledger.current(), reconciler.observed()?.replicas ?? new Map()),
     },

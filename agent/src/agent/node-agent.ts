@@ -186,7 +186,9 @@ async function assemble(options: RunOptions, deps: NodeAgentDeps): Promise<Agent
 
   const facts = readNodeFacts(sysroot, replication?.facts)
   const fencesPods = Boolean(options.csiSocket && replication) && (await seesPodProcesses())
-  const isConnected = (): boolean => running?.cluster.isCoordinatorConnected() ?? false
+  const isConnected = (): boolean =>
+    Boolean(running?.cluster.isCoordinatorConnected() || running?.cluster.isOnHold?.())
+
   const watchdogService = replication?.facts.quorum
     ? await startWatchdogService(join(vmsDirectory, LEASE_FILE), isConnected, {
         clock,

@@ -38,9 +38,8 @@ export interface Ledger {
 }
 
 /**
- * Throws FAILED_PRECONDITION unless `next` may replace `stored`. The same generation is allowed:
- * every session starts with it, and a coordinator restored from a backup may have reused the
- * number.
+ * Throws FAILED_PRECONDITION unless `next` may replace `stored`. The same generation is allowed,
+ * because every session starts with it.
  */
 export function checkSuccessor(
   stored: DesiredState | undefined,

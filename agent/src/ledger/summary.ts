@@ -1,34 +1,33 @@
-/**
- * Summarizes the VMs, networks and diskless replicas in the node's stored desired state, for a
- * coordinator that was restored from a backup.
- */
+/** Summarizes the node's stored desired state, for a coordinator whose state may be older. */
 
-import type { DesiredItem, DesiredState } from '@keelson/shared/model'
+import type { DesiredItem, DesiredReplica, DesiredState } from '@keelson/shared/model'
 import { type ItemPart, specField } from '@keelson/shared/node-items'
 
-/** The node's VMs with their ports, networks and diskless replicas; no secrets or user data. */
-export function summarizeStoredState(stored: DesiredState): DesiredState {
-  const { clusterId, generation, items = [], node, replicas } = stored
+/** The node's storage, VMs, networks and routers, without secrets or user data. */
+export function summarizeStoredState(stored: DesiredState | undefined, node: string): DesiredState {
+  const { clusterId = '', generation = 0, items = [], pools = [], replicas = [] } = stored ?? {}
   return {
     clusterId,
     node,
     generation,
-    pools: [],
-    snapshots: [],
-    replicas: replicas
-      .filter(({ intent, role }) => intent === 'Present' && role === 'Diskless')
-      .map(({ replication: _, ...replica }) => replica),
+    pools,
+    snapshots: stored?.snapshots ?? [],
+    replicas: replicas.map(withoutSecret),
     items: items.flatMap((item) => {
-      const spec = item.intent === 'Present' && summarizeItem(item, node)
+      const spec = summarizeItem(item)
       return spec ? { ...item, spec } : []
     }),
   }
 }
 
-function summarizeItem({ kind, spec }: DesiredItem, ownNode: string): object | undefined {
+function withoutSecret({ replication, ...replica }: DesiredReplica): DesiredReplica {
+  return replication ? { ...replica, replication: { ...replication, secret: '' } } : replica
+}
+
+function summarizeItem({ kind, spec }: DesiredItem): object | undefined {
   if (kind === 'machine') return summarizeVm(spec)
-  if (kind === 'network' || kind === 'router') return { key: specField(kind, spec, 'key') }
-  return kind === 'port' && specField(kind, spec, 'node') === ownNode ? spec : undefined
+  if (kind === 'router') return summarizeRouter(spec)
+  return kind === 'network' ? { name: specField(kind, spec, 'name') } : undefined
 }
 
 function summarizeVm(spec: object): ItemPart<'machine', 'summary'> {
@@ -37,6 +36,13 @@ function summarizeVm(spec: object): ItemPart<'machine', 'summary'> {
     starts: specField('machine', spec, 'starts') ?? 0,
     volumes: specField('machine', spec, 'disks')?.map(({ volume }) => volume) ?? [],
     macAddresses: specField('machine', spec, 'interfaces')?.map((one) => one.macAddress) ?? [],
-    keepsDevices: specField('machine', spec, 'keepsDevices') ?? false,
+  }
+}
+
+function summarizeRouter(spec: object): ItemPart<'router', 'summary'> {
+  const floating = specField('router', spec, 'exit')?.floating ?? []
+  return {
+    name: specField('router', spec, 'name'),
+    addresses: floating.map(({ outside }) => outside),
   }
 }

@@ -14,6 +14,8 @@ import type { LocalVolumeAccess } from './volume-access.ts'
 export interface ClusterView {
   /** Whether a coordinator is connected and the desired items are its latest. */
   isCoordinatorConnected(): boolean
+  /** Whether a coordinator is connected that gives no orders, and so fails nothing over. */
+  isOnHold?(): boolean
   /** The node's volumes, by name. */
   standings(): ReadonlyMap<string, LocalVolumeAccess>
   /** Describes a volume whose writes do not reach a primary on `node` right now, if any. */

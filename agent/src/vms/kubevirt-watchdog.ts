@@ -22,7 +22,7 @@ const KUBEVIRT_DOMAIN = /\0-name\0guest=[a-z0-9-]+_[a-z0-9.-]+,/
 const QEMU_IN_POD = /^Name:\tqemu.*\nNSpid:\t\d+\t\d+/s
 
 export interface KubeVirtWatchdogOptions extends Pick<Environment, 'clock' | 'log' | 'rng'> {
-  readonly cluster: Pick<ClusterView, 'isCoordinatorConnected' | 'standings'>
+  readonly cluster: Pick<ClusterView, 'isCoordinatorConnected' | 'isOnHold' | 'standings'>
   /** The path of a volume's device, if it has one. */
   readonly deviceOf: (volume: string) => string | undefined
 }
@@ -71,7 +71,7 @@ export function createKubeVirtFencer(options: KubeVirtWatchdogOptions): () => Pr
     )
 
     const overdue = [...quorumLostAt].filter(([, at]) => now - at >= WATCHDOG_MS)
-    if (overdue.length === 0 || cluster.isCoordinatorConnected()) return
+    if (overdue.length === 0 || cluster.isCoordinatorConnected() || cluster.isOnHold?.()) return
 
     const devices = await deviceIds(overdue.flatMap(([volume]) => deviceOf(volume) || []))
     for (const pid of await listPids()) {

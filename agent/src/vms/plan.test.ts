@@ -265,11 +265,3 @@ it('a VM paused by a KVM internal error is recorded as crashed and powered off, 
   expect(plan(stopped, ended('crashed', true)).step).toEqual({ type: 'SwitchOff' })
   expect(plan({ is: 'Paused', by: 'Disk' }, STARTED).step).toEqual({ type: 'Resume' })
 })
-
-it('with keepsDevices set, a running VM keeps a disk that its spec does not list, instead of having it unplugged', () => {
-  const disk = { device: '/run/volumes/newer', target: 'vda', bus: 'virtio' } as ObservedVmDisk
-  const stepOf = (keepsDevices: boolean) =>
-    plan(ON, STARTED, { keepsDevices }, {}, [disk]).step?.type
-
-  expect([stepOf(false), stepOf(true)]).toEqual(['Unplug', undefined])
-})

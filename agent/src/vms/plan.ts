@@ -310,12 +310,6 @@ function planLiveChanges(
   const { host, volumes } = input
   const running: VmPlan = { phase: 'Ready', state: 'Running', message: '' }
 
-  // After a cluster restore, the guest's devices may be newer than its spec, so leave them alone.
-  if (wanted.keepsDevices) {
-    const message = 'its devices differ from the restored spec, which applies at the next start'
-    return { ...running, message }
-  }
-
   const layout = resolveDeviceLayout(wanted, input)
   const {
     needsRestart,

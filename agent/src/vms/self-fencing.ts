@@ -123,7 +123,7 @@ export function createSelfFencing(
     if (hasJustStalled) stalledAt = now
 
     // Only tests run without a `cluster`.
-    const looksConnected = cluster?.isCoordinatorConnected() ?? true
+    const looksConnected = !cluster || cluster.isCoordinatorConnected() || !!cluster.isOnHold?.()
     return looksConnected && now - stalledAt > SESSION_DETECTION_MS
   }
 

@@ -15,7 +15,6 @@ import {
   Cables,
   DriveBays,
   type Hardware,
-  HeldDeletions,
   Hypervisor,
   NodeHistory,
   NodeReplicas,
@@ -44,7 +43,7 @@ function NodeDetail({ path: [, name = ''], query }: HashRoute) {
     <div class={`page ${node && node.status.phase !== 'Online' ? 'stale' : ''}`} key={name}>
       <Title name={name} node={node} hardware={hardware.value} />
       <QueryView of={answer}>{({ node }) => node && <Deviations of={node} />}</QueryView>
-      <HeldDeletions node={name} />
+
       <div class="grid host-a">
         <DriveBays
           host={name}

@@ -13,11 +13,17 @@ import {
 
 const FirstSteps = lazy<object>(async () => (await import('./vm/index.ts')).FirstSteps)
 
+const Differences = lazy<object>(async () => (await import('./differences.tsx')).Differences)
+
+/** The findings of a cluster or node on hold. */
+const HOLDS: ReadonlySet<string> = new Set(['NodeAhead', 'RestoreAwaitsNode', 'RestoreUnfinished'])
+
 export function Overview() {
-  const counts = useStatus().value?.counts
+  const { counts, findings = [] } = useStatus().value ?? {}
   return (
     <div class="page">
       <StatusSummary />
+      {findings.some(({ reason = '' }) => HOLDS.has(reason)) && <Differences />}
       {counts && !counts.vms && !counts.volumes && <FirstSteps />}
       <div class="grid overview-a">
         <UrgentFindings />

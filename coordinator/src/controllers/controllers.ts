@@ -1,6 +1,6 @@
 /**
  * The coordinator's controllers. Each is a loop that rereads the state and submits the missing
- * changes, so none depends on what it holds in memory.
+ * changes, so none depends on what it holds in memory. Most pause while the cluster is on hold.
  *
  *   name            reads              writes
  *   node-liveness   nodes, presence    nodes (phase)
@@ -28,7 +28,6 @@
  *   record-forms    coordinators       the schema version, once all support a newer one
  *   readings        nodes, pools, volumes, VMs   metrics files, nothing in the store
  *   backups         backups, jobs      backups, targets, restores, jobs, expendable snapshots
- *   recovery        nodes, VMs         VMs and nodes (ends their holds after a restore)
  *   schedules       schedules, sources runs of schedules, their snapshots, backups and restores
  *   cluster-backups schedules, store   the cluster state to a backup target, and the result
  *   convergence     all resources      nothing: times those that are not as requested
@@ -38,7 +37,7 @@ import { KeelsonError } from '@keelson/shared/errors'
 import type { ControllerStatus } from '@keelson/shared/model'
 import { type ReconcileLoop, type Rng, startReconcileLoop } from '@keelson/shared/runtime'
 import { expiredRecords, TRACKED_KINDS } from '../kinds/index.ts'
-import type { StateView } from '../state/index.ts'
+import { isClusterOnHold, type StateView } from '../state/index.ts'
 import type { Change } from '../store/commit/index.ts'
 import { createAssignmentController } from './assignments.ts'
 import { expireAttachments } from './attachments.ts'
@@ -62,7 +61,6 @@ import { cleanUpLostPools } from './lost-pools.ts'
 import { type MetricsControllerDeps, recordMetricsHistory } from './metrics.ts'
 import { createOperationController } from './operations.ts'
 import { advanceRebalances } from './rebalance.ts'
-import { advanceRecovery } from './recovery.ts'
 import { createResyncController, type ResyncController } from './resyncs.ts'
 import { advanceSchedules } from './schedules.ts'
 import { createSchemaUpgradeController, type SchemaUpgradeDeps } from './schema-upgrade.ts'
@@ -135,6 +133,9 @@ const CARRIED_KINDS: ReadonlySet<string> = new Set(
   TRACKED_KINDS.flatMap(({ dependsOn = [], table }) => [table, ...dependsOn]),
 )
 
+/** These only keep the status true. */
+const RUN_ON_HOLD: ReadonlySet<string> = new Set(['convergence', 'node-liveness', 'readings'])
+
 type CreatePass = (parts: ControllerOptions) => (signal: AbortSignal) => Promise<void>
 
 /** A skipped record shows as the controller's last error, but does not slow its loop down. */
@@ -146,21 +147,28 @@ function startController(
   const { clock, rng } = options
   const skipped = createSkipLog(clock)
   const onError = (error: KeelsonError) => options.onError(timing.name, error)
-  const pass = create({
+  const parts: ControllerOptions = {
     ...options,
     onSkip(subject, cause) {
       if (skipped.add(subject, cause)) {
         onError(new KeelsonError('INTERNAL', `skipped ${subject}`, { cause }))
       }
     },
-  })
+  }
 
+  let pass: ReturnType<CreatePass> | undefined = create(parts)
   const loop = startReconcileLoop({
     ...timing,
     clock,
     rng,
     onError,
-    pass: (signal) => pass(signal).then(skipped.expire),
+    async pass(signal) {
+      // It starts over afterward, because no node has self-fenced in the time that it has counted.
+      const isPaused = !RUN_ON_HOLD.has(timing.name) && isClusterOnHold(options.pipeline.state)
+      pass = isPaused ? undefined : (pass ?? create(parts))
+      await pass?.(signal)
+      skipped.expire()
+    },
   })
 
   return {
@@ -234,7 +242,6 @@ export function startControllers(options: ControllerOptions): Controllers {
     backups,
     start('schedules', 1_000, (parts) => (signal) => advanceSchedules(parts, signal)),
     start('cluster-backups', 2_000, (parts) => (signal) => backUpCluster(parts, signal)),
-    start('recovery', 2_000, (parts) => () => advanceRecovery(parts), REST),
     start('convergence', CONVERGENCE_PERIOD_MS, () => convergence.pass, REST),
   ]
 

@@ -8,6 +8,7 @@ import { app } from './cluster/app/index.ts'
 import { autoRebalance } from './cluster/auto-rebalance/index.ts'
 import { cluster } from './cluster/cluster/index.ts'
 import { fencing } from './cluster/fencing/index.ts'
+import { history } from './cluster/history/index.ts'
 import { node } from './cluster/node/index.ts'
 import { notificationTarget } from './cluster/notification-target/index.ts'
 import { oidc } from './cluster/oidc/index.ts'
@@ -15,7 +16,6 @@ import { operation } from './cluster/operation/index.ts'
 import { policy } from './cluster/policy/index.ts'
 import { profile } from './cluster/profile/index.ts'
 import { rebalance } from './cluster/rebalance/index.ts'
-import { recovery, withRecovery } from './cluster/recovery/index.ts'
 import { setting } from './cluster/setting/index.ts'
 import { shutdown } from './cluster/shutdown/index.ts'
 import { tenant } from './cluster/tenant/index.ts'
@@ -63,7 +63,7 @@ export const KINDS = [
   replication,
   setting,
   snapshot,
-  withRecovery(virtualMachine),
+  virtualMachine,
   vmSnapshot,
   vmRollbacks,
   vmImport,
@@ -91,7 +91,7 @@ export const KINDS = [
   tenant,
   tenantDeletion,
   app,
-  recovery,
+  history,
 ] as const
 
 registerOwnedKinds(KINDS)

@@ -4,7 +4,6 @@ import { OPERATION_KINDS, type Operation } from '@keelson/shared/model'
 import { createDraft, type Draft, type StateView } from '../state/index.ts'
 import { endOperation, recordProgress, runningOperation } from './records.ts'
 import { operationTypes } from './registry.ts'
-import { waitForReports, withHeldDeletionHint } from './restored.ts'
 import type { NodeLoss, OperationType, Reaction, Wait } from './type.ts'
 import { boundedOfflineWait, isForOfflineNode, offlineWait, recordWait } from './waits.ts'
 
@@ -50,9 +49,6 @@ export function advanceOperation(draft: Draft, operation: Operation, policy: Nod
     )
   }
 
-  const reports = waitForReports(draft.state, operation)
-  if (reports) return recordWait(draft, operation, reports, () => false)
-
   const current = (): Operation => draft.get('operation', operation.meta.name) ?? operation
   const next = takeStep(draft, type, operation, record)
   if (next !== record) type.put(draft, next)
@@ -66,9 +62,7 @@ export function advanceOperation(draft: Draft, operation: Operation, policy: Nod
 
   const stored = draft.get('operation', operation.meta.name)
   if (stored?.phase === 'Running') {
-    recordWait(draft, stored, withHeldDeletionHint(draft.state, wait), () =>
-      canCancel(draft, operation),
-    )
+    recordWait(draft, stored, wait, () => canCancel(draft, operation))
   }
 }
 

@@ -59,6 +59,7 @@ function recalledTerm(
       accept: refuse,
       presence: () => undefined,
       faults: () => [],
+      ledgerReports: () => new Map(),
       readings: createRecentMetrics(),
       holdersOf: async () => undefined,
       openConsole: () => undefined,

@@ -7,8 +7,7 @@ import { isCode, KeelsonError } from '@keelson/shared/errors'
 import { createLocalRunner } from '@keelson/shared/exec'
 import { systemClock, systemRng } from '@keelson/shared/runtime'
 import { type DataDirectory, type OfflineStoreCommand, openDataDirectory } from '../config/index.ts'
-import { markRestored } from '../kinds/cluster/recovery/index.ts'
-import { markInterrupted } from '../kinds/index.ts'
+import { restoredWithoutLog } from '../kinds/index.ts'
 import { RECORD_SCHEMAS, recordKey } from '../state/index.ts'
 import { downloadClusterBackup, type ImageContent } from '../store/cluster-backups/index.ts'
 import {
@@ -113,17 +112,7 @@ async function checkReadable(file: string): Promise<void> {
   })
 }
 
-/** The text of a record with the marks that begin a recovery, in the schema version that it has. */
-export function asRestored(key: string, text: string): string {
-  const [kind = ''] = key.split('/')
-  const isRecovered =
-    kind === 'node' || kind === 'virtualMachine' || kind === 'schedule' || kind === 'operation'
-  if (!isRecovered && !kind.startsWith('dataBackup')) return text
-
-  const stored = JSON.parse(text)
-  const r = isRecovered ? markRestored(kind, stored.r) : markInterrupted(kind, stored.r)
-  return JSON.stringify({ ...stored, r })
-}
+const asRestored = restoredWithoutLog({ keepsTokens: true })
 
 /**
  * Moves a cluster from a data directory into etcd, or back. Where it was it stays, and cannot be

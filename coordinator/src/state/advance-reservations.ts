@@ -2,7 +2,7 @@
  * What a VM's operation has reserved for its later steps. Placement counts it as taken, so that no
  * other request can make the operation fail halfway.
  */
-import type { ReservedCompute, ReservedSpace, VmRecord } from './recovery.ts'
+import type { ReservedCompute, ReservedSpace, VmRecord } from './vm-record.ts'
 
 const NO_SPACE: readonly ReservedSpace[] = []
 

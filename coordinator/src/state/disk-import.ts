@@ -24,6 +24,4 @@ export interface DiskImport {
   /** Identifies the one client that may write. */
   readonly session: string
   readonly disks: readonly ImportedDisk[]
-  /** The cluster state was restored from a backup, so the import may have ended long ago. */
-  readonly isInterrupted?: true
 }

@@ -15,7 +15,7 @@ import {
 } from '@keelson/shared/model'
 import { createOverlayMap, type MapLike } from './overlay-map.ts'
 import type { Write } from './records.ts'
-import type { ClosedDirections, NodeRecord, VmRecord } from './recovery.ts'
+import type { ClosedDirections, VmRecord } from './vm-record.ts'
 
 /** An interface of a VM in a network of ours. */
 export interface Port {
@@ -174,17 +174,13 @@ function seatsOfFloatingIp({ spec, status }: FloatingIp): readonly Seat[] {
   return [{ network: spec.network, addresses: [status.address], target: spec.virtualMachine }]
 }
 
-function seatsOfNode({ unmanagedVms = [] }: NodeRecord): readonly Seat[] {
-  return unmanagedVms.flatMap(({ ports }) => ports)
-}
-
 function seatsOfSpeakers({ meta, speakerAddresses = {} }: NetworkSeats): readonly Seat[] {
   return Object.values(speakerAddresses).map((addresses) => ({ network: meta.name, addresses }))
 }
 
 const SEATS = {
   network: seatsOfSpeakers,
-  node: seatsOfNode,
+
   floatingIp: seatsOfFloatingIp,
   loadBalancer: seatsOfBalancer,
   router: seatsOfRouter,

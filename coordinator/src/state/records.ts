@@ -11,6 +11,7 @@ import type {
   HardwareSection,
   JoinToken,
   NodeTrust,
+  Operation,
   PlacementPolicy,
   PolicyScope,
   PoolEncryption,
@@ -22,8 +23,9 @@ import type {
   StoragePool,
   UserToken,
 } from '@keelson/shared/model'
-import type { NodeRecord, OperationRecord, VmRecord } from './recovery.ts'
+import type { NodeRecord } from './node-record.ts'
 import type { VolumeRecord } from './replica-choice.ts'
+import type { VmRecord } from './vm-record.ts'
 
 export * from './replica-choice.ts'
 
@@ -180,7 +182,7 @@ export interface RecordTypes {
   readonly policy: PolicyHistory
   readonly rebalance: RebalanceRecord
   readonly settings: ReplicationSettings
-  readonly operation: OperationRecord
+  readonly operation: Operation
   readonly event: Event
   readonly securityAudit: AuditEntry
   readonly securityAuditExpiry: AuditExpiry

@@ -1,7 +1,7 @@
 /** Links the temporary volumes of operations to the volumes that they stand in for. */
 import type { Volume } from '@keelson/shared/model'
 import type { StateView } from './cluster-state.ts'
-import type { VmRecord } from './recovery.ts'
+import type { VmRecord } from './vm-record.ts'
 
 /** The volume whose tenant and placement rules apply to this one: itself, unless it is a copy. */
 export function ownerVolumeOf(state: StateView, volume: Volume): Volume {

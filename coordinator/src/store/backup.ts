@@ -150,8 +150,8 @@ export interface RestoreOptions {
   readonly replace?: boolean
   /** The store's revisions continue from here, or after the backup's if that is later. */
   readonly minRevision?: number
-  /** Returns the text to store for a record. */
-  readonly edit?: ((key: string, value: string) => string) | undefined
+  /** Returns the text to store for a record, or undefined to leave it out. */
+  readonly edit?: ((key: string, value: string) => string | undefined) | undefined
 }
 
 /**
@@ -194,9 +194,10 @@ export async function restoreBackup(
 
 async function* recordsOf(path: string, edit: RestoreOptions['edit']): AsyncGenerator<Operation> {
   for await (const item of readBackup(path)) {
-    if (!('path' in item)) {
-      yield { type: 'put', key: item.key, value: edit?.(item.key, item.value) ?? item.value }
-    }
+    if ('path' in item) continue
+
+    const value = edit ? edit(item.key, item.value) : item.value
+    if (value !== undefined) yield { type: 'put', key: item.key, value }
   }
 }
 

@@ -43,6 +43,7 @@ export type Reason =
   | 'protected'
   | 'suspended'
   | 'shut-down'
+  | 'on-hold'
   | 'partly-restored'
   | 'compacted'
   | 'port-taken'

@@ -687,6 +687,16 @@ export const startCluster: Method<{ readonly withoutNodes?: readonly string[]; r
   answer: () => StartClusterResponseShape,
 }
 
+export const getDifferences: Method<object, GetDifferencesResponse> = {
+  path: '/keelson.v1.ClusterService/GetDifferences',
+  answer: () => GetDifferencesResponseShape,
+}
+
+export const acceptDifferences: Method<{ readonly offNodes?: readonly string[]; readonly reportId?: string; readonly dryRun?: boolean }, AcceptDifferencesResponse> = {
+  path: '/keelson.v1.ClusterService/AcceptDifferences',
+  answer: () => AcceptDifferencesResponseShape,
+}
+
 export const listHeldDeletions: Method<object, ListHeldDeletionsResponse> = {
   path: '/keelson.v1.ClusterService/ListHeldDeletions',
   answer: () => ListHeldDeletionsResponseShape,
@@ -2108,6 +2118,14 @@ export interface ShutDownClusterResponse {
 
 export interface StartClusterResponse {
   readonly vms: readonly string[]
+}
+
+export interface GetDifferencesResponse {
+  readonly report?: model.DifferenceReport
+}
+
+export interface AcceptDifferencesResponse {
+  readonly report?: model.DifferenceReport
 }
 
 export interface ListHeldDeletionsResponse {
@@ -5174,6 +5192,28 @@ const ShutDownClusterResponseShape: Shape = {
 
 const StartClusterResponseShape: Shape = {
   vms: [''],
+}
+
+const GetDifferencesResponseShape: Shape = {
+  report: { maybe: () => DifferenceReportShape },
+}
+
+const DifferenceReportShape: Shape = {
+  id: '',
+  onHold: false,
+  aheadNodes: [''],
+  missingNodes: [''],
+  differences: [() => StateDifferenceShape],
+}
+
+const StateDifferenceShape: Shape = {
+  subject: '',
+  found: '',
+  outcome: '',
+}
+
+const AcceptDifferencesResponseShape: Shape = {
+  report: { maybe: () => DifferenceReportShape },
 }
 
 const ListHeldDeletionsResponseShape: Shape = {

@@ -15,6 +15,7 @@ import {
   nodeName,
   physicalNetwork,
 } from './fields.ts'
+import { summary } from './router.ts'
 
 const dhcp = v.object({
   leaseSeconds: integer(60, 2 ** 31),
@@ -62,7 +63,7 @@ const spec = v.object({
 })
 
 /** The item "network". */
-export const network = { noun: 'network', spec, status: v.object({}) } as const
+export const network = { noun: 'network', spec, status: v.object({}), summary } as const
 
 /** A network on a node. */
 export type NetworkSpec = Infer<typeof spec>

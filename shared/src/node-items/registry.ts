@@ -33,7 +33,7 @@ export interface ItemSchemas {
   readonly status: ObjectSchema
   /** Replaces `spec` in an item that should be absent. */
   readonly removal?: ObjectSchema
-  /** Replaces `spec` when an agent describes its ledger to a restored coordinator. */
+  /** Replaces `spec` when an agent describes its ledger to a coordinator on hold. */
   readonly summary?: ObjectSchema
 }
 

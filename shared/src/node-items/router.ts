@@ -84,8 +84,15 @@ const status = v.object({
   silent: v.optional(v.array(v.string())),
 })
 
+/** Of a router or network. */
+export const summary = v.object({
+  name: v.optional(displayName),
+  /** A router's floating IPs. */
+  addresses: v.optional(v.array(ipAddress)),
+})
+
 /** The item "router". */
-export const router = { noun: 'router', spec, status } as const
+export const router = { noun: 'router', spec, status, summary } as const
 
 /** A router, on every node that has one of its networks. */
 export type RouterSpec = Infer<typeof spec>

@@ -103,8 +103,6 @@ const spec = v.object({
   smbiosUuid: v.optional(uuid),
   layout: v.optional(layout),
   move: v.optional(migrationOrder),
-  /** A running guest keeps its disks and interfaces, which are newer than this restored spec. */
-  keepsDevices: v.optional(v.boolean()),
   /** The setting `vm.failover-after`; absent if it was never changed. */
   failover: v.optional(v.object({ afterMs: integer(1_000), revision: integer(0) })),
   /** The VM has failed over from a node that does not know it yet, and may start it again. */
@@ -172,7 +170,6 @@ const summary = v.object({
   starts: v.optional(integer(0)),
   volumes: v.optional(v.array(v.string())),
   macAddresses: v.optional(v.array(v.string())),
-  keepsDevices: v.optional(v.boolean()),
 })
 
 /** The item "machine". */

@@ -1,7 +1,6 @@
 /** Ends a run: lifts the holds, lets the operations end, and checks what is left. */
 import { ok } from 'node:assert'
 import { vmRunState } from '../../../coordinator/src/kinds/index.ts'
-import type { HeldDeletion } from '../../../coordinator/src/nodes/dispatch/held-deletions.ts'
 import { checkInvariants, type StateView } from '../../../coordinator/src/state/index.ts'
 import { finishedCopies } from '../../../coordinator/src/testing/operations/imports.ts'
 import { duplicateDevices, notCarriedOut } from '../properties.ts'
@@ -54,13 +53,6 @@ async function actAsUsers({ cluster, send }: Run): Promise<void> {
   }
 
   for (const fields of [...finishedCopies(state)]) await send(['RecordImportProgress', fields])
-
-  if ([...state.table('node').values()].some(({ protectedData }) => protectedData)) {
-    const held = (await cluster.submit('ListHeldDeletions', {})) as { deletions: HeldDeletion[] }
-    for (const { node, subject } of held.deletions) {
-      await send(['ConfirmHeldDeletions', { node, subject }])
-    }
-  }
 
   for (const { kind, meta, waiting } of state.runningOperations()) {
     const awaitsUser = kind === 'VolumeExport' || waiting?.reason.includes('to be detached')

@@ -23,7 +23,7 @@ export interface Occupant {
   readonly storageClass: string
 }
 
-/** Whose data each migration's copy holds. A copy that a cluster restore keeps has no owner. */
+/** Whose data each migration's copy holds.  */
 const tenantsOfCopies = new Map<string, string | undefined>()
 
 /** Everything that takes a place, except cached images, which belong to their pool. */

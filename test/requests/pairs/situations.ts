@@ -2,7 +2,6 @@
 import { OPERATION_KINDS, type OperationKind } from '@keelson/shared/model'
 import { withPartialRestore } from '../../../coordinator/src/kinds/common/partial-restore.ts'
 import { type VmHoldKind, vmRunState } from '../../../coordinator/src/kinds/index.ts'
-import { asRestored } from '../../../coordinator/src/server/offline-store.ts'
 import type { VmRecord } from '../../../coordinator/src/state/index.ts'
 import type { Request } from '../random-requests.ts'
 import { anyNode, type DrawRequest, OPERATION_REQUESTS, OTHER_REQUESTS } from './requests.ts'
@@ -82,18 +81,6 @@ const HOLDS: Readonly<Record<VmHoldKind, Enter>> = {
     await sending(OTHER_REQUESTS.Cancel!)(run, subject)
     await run.send(['ResumeTenant', { name: tenant }])
     return entered
-  },
-
-  /** The cluster state is restored, and the VM's node has yet to report. */
-  async Recovery(run, subject) {
-    const { cluster } = run
-    const { node } = vmOf(run, subject)!.status
-    const records = [...(await cluster.records())]
-
-    await cluster.restart(new Map(records.map(([key, text]) => [key, asRestored(key, text)])))
-    run.follow()
-    await cluster.connect(cluster.agents.filter((agent) => agent.node !== node))
-    return subject
   },
 }
 

@@ -1,7 +1,6 @@
 /** The work that is left to clients and to the administrator once no further faults occur. */
 
 import { updateVirtualMachineCommand } from '@keelson/coordinator/kinds'
-import { contentUidOf } from '@keelson/shared/model'
 import { nodeLossImpact } from '../../../coordinator/src/kinds/cluster/node/remove-lost.ts'
 import { finishedCopies } from '../../../coordinator/src/testing/operations/imports.ts'
 import { ACTOR } from '../admin.ts'
@@ -59,29 +58,6 @@ export async function startRestoredVms(run: Run): Promise<void> {
     await run.admin.sendCommand((admission) =>
       updateVirtualMachineCommand(admission, ACTOR, { ...update, runPolicy: 'Always' }),
     )
-  }
-}
-
-const CONFIRM_DELETION = /keelson cluster deletions confirm volume\/(\S+) --node (\S+)$/
-
-/**
- * Confirms the held deletions that a VM's status asks for, but only on nodes without the volume's
- * data. Right after a reboot, a node's report does not show that its replica is diskless.
- */
-export async function confirmDisklessDeletions({ admin, world }: Run): Promise<void> {
-  const state = world.state()
-  if (!state) return
-
-  const conditions = [...state.virtualMachines.values()].flatMap(({ status }) => status.conditions)
-  for (const { message } of conditions) {
-    const [, name = '', node] = message.match(CONFIRM_DELETION) ?? []
-    const volume = state.volumes.get(name)
-    const host = world.hosts.find((candidate) => candidate.name === node)
-    if (!volume || !host) continue
-
-    const uid = contentUidOf(volume)
-    const hasData = [...host.disk.pools.values()].some(({ volumes }) => volumes.has(uid))
-    if (!hasData) await admin.send('UnprotectData', { node: host.name, ids: [uid] })
   }
 }
 

@@ -6,7 +6,6 @@ import type { Repair } from '../injector.ts'
 import { drawClass, remoteClassCommand } from '../local-access.ts'
 import type { Verdict } from '../simulate.ts'
 import {
-  confirmDisklessDeletions,
   deleteDestroyedNode,
   deleteVolumes,
   finishTransfers,
@@ -127,7 +126,7 @@ async function runPhases(run: Run, mix: Mix, faultMs: number, end: AbortControll
     if (!run.wasRestored) return checkRepaired(run)
 
     await startRestoredVms(run)
-    await confirmDisklessDeletions(run)
+
     return checkRestored(run)
   })
 

@@ -1,5 +1,6 @@
 /** DRBD outdates a replica that sees a primary only through a third node, even a stale primary. */
 import { expect, it } from 'vitest'
+import { accept } from '../differences.ts'
 import { runScenario, type Scenario } from '../scenario.ts'
 import {
   ATTACH,
@@ -36,18 +37,17 @@ async function failOver(scenario: Scenario) {
   return { earlierBackup, old, next, third, reachThird }
 }
 
-it.each(['detached', 'rebooted', 'detached before a restore', 'detached before a move'])(
+it.each(['detached', 'rebooted', 'detached before a move'])(
   'a replaced primary that reaches the third replica first outdates none, after the new one was %s',
   (change) =>
     runScenario({ nodes: 4 }, async (scenario) => {
-      const { faults, run, wait, world } = scenario
+      const { faults, run, wait } = scenario
       const { next, old, reachThird, third } = await failOver(scenario)
 
       if (change === 'rebooted') faults.powerOff(next)()
       else await run('DetachVolume', { volume: 'v', node: next })
 
       await wait(1_000)
-      if (change.endsWith('restore')) faults.restore(world.disk.clone())
 
       if (change.endsWith('move')) {
         await run('MoveReplica', { volume: 'v', fromNode: old, toNode: '', toPool: '' })
@@ -69,7 +69,7 @@ it.each(['detached', 'rebooted', 'detached before a restore', 'detached before a
 it('keeps the newer writes if a restored backup no longer refuses the replaced primary', () =>
   runScenario({}, async (scenario) => {
     const { faults, run, wait } = scenario
-    const { earlierBackup, next, old, reachThird } = await failOver(scenario)
+    const { earlierBackup, next, reachThird } = await failOver(scenario)
     await run('DetachVolume', { volume: 'v', node: next })
     await wait(1_000)
 
@@ -79,7 +79,8 @@ it('keeps the newer writes if a restored backup no longer refuses the replaced p
 
     faults.repair()
     await wait(30_000)
-    await run('DetachVolume', { volume: 'v', node: old })
+    expect(await scenario.complete(accept(scenario))).toBeUndefined()
+    await expectNoWrites(scenario, 30_000)
     await expectRepaired(scenario)
     await run('AttachVolume', { ...ATTACH, node: next })
     await untilWritten(scenario)

@@ -3,6 +3,7 @@ import { createSnapshotCommand } from '@keelson/coordinator/kinds'
 import { KeelsonError } from '@keelson/shared/errors'
 import { expect, it } from 'vitest'
 import { ACTOR } from '../admin.ts'
+import { accept } from '../differences.ts'
 import { runScenario, type Scenario } from '../scenario.ts'
 import {
   ATTACH,
@@ -115,11 +116,13 @@ it('fails a restored rescue whose volume was deleted after the backup', () =>
     await until(() => !state().volumes.has('web-rescue'))
 
     faults.restore(backup)
+    await wait(15_000)
+    expect(await scenario.complete(accept(scenario))).toBeUndefined()
     await wait(60_000)
 
     expect(vm().status.rescue).toBeUndefined()
     expect(state().runningOperation('VirtualMachineRescue', 'vm/web')).toBeUndefined()
-    expect(isWriting('web')).toBe(true)
+    expect([vm().spec.runPolicy, isWriting('web')]).toEqual(['Halted', false])
   }))
 
 it('deletes a destroyed node that has a snapshot of a rescue disk', () =>

@@ -174,77 +174,6 @@ it("does not discard the source replica's data when a move is cancelled after a 
     await expectRepaired(scenario)
   }))
 
-it('after a cluster restore, does not finish a replica move until the source node has reported', () =>
-  runScenario({ drbd: 8 }, async (scenario) => {
-    const { createVolume, faults, run, wait, world } = scenario
-    await createVolume('v', { replicas: 2 })
-
-    const source = statusOf(scenario).replicas[0]!.node
-    await run('MoveReplica', { volume: 'v', fromNode: source, toNode: '', toPool: '' })
-
-    // The move may have been cancelled since the backup, and the source written to.
-    faults.cutControl(source)
-    faults.restore(world.disk.clone())
-    await wait(60_000)
-
-    expect(statusOf(scenario).replicas[0]).toMatchObject({ node: source })
-    expect(statusOf(scenario).retiredNodes).toEqual([source])
-    expect(statusOf(scenario).move).toBeDefined()
-  }))
-
-it.each([
-  ['has reported', true],
-  ['is silent', false],
-])(
-  'after a cluster restore, keeps the newer writes on the source node of a move if that node %s',
-  (_, reports) =>
-    runScenario({ drbd: 8, nodes: 4 }, async (scenario) => {
-      const { attempt, faults, run, wait, world } = scenario
-      const move = (fromNode: string, toNode: string) =>
-        run('MoveReplica', { volume: 'v', fromNode, toNode, toPool: '' })
-
-      const [source = '', peer = '', target = '', nextTarget = ''] =
-        await createOnTwoNodes(scenario)
-
-      faults.cutReplication(target)
-      await move(source, target)
-      await wait(1_000)
-
-      const backup = world.disk.clone()
-      const { operation } = statusOf(scenario).move!
-      await run('CancelOperation', { name: operation })
-      await wait(10_000)
-
-      // The former source writes while the next move has disconnected the other replica.
-      faults.cutReplication(nextTarget)
-      await run('AttachVolume', { ...ATTACH, node: source })
-      await untilWritten(scenario)
-      await move(peer, nextTarget)
-      await wait(3_000)
-
-      faults.cutLink(source, peer)
-
-      const reconnect = reports ? undefined : faults.cutControl(source)
-      faults.restore(backup)
-      await wait(10_000)
-
-      // The cancellation waits for the source's first report.
-      const early = await attempt('CancelOperation', { name: operation })
-      reconnect?.()
-      await wait(10_000)
-      if (early) await run('CancelOperation', { name: operation })
-
-      await wait(10_000)
-
-      expect(statusOf(scenario).discardingNode).toBeUndefined()
-
-      expect(completeDisks(scenario)).toEqual([source])
-
-      const refusal = await attempt('AttachVolume', { ...ATTACH, node: peer })
-      expect(refusal?.message).toMatch('may have newer writes')
-    }),
-)
-
 /** Starts a move beside a writer, and waits for some changes of its record. Returns the writer. */
 async function advanceMove(scenario: Scenario, changes: number): Promise<string> {
   const { run, until, wait } = scenario
@@ -279,27 +208,3 @@ it('causes no split brain if the writing node is destroyed at any step of a repl
     })
   }
 })
-
-it('after a cluster restore, leaves a guest running unmanaged if it is found on the source node of a restored move', () =>
-  runScenario({ drbd: 8 }, async (scenario) => {
-    const { createVm, faults, guestsOf, isWriting, run, state, until, wait, world } = scenario
-    const status = () => state().volumes.get('web-root')!.status
-    const first = await createVm('web', 2)
-    const source = status().replicas.find(({ node }) => node !== first)!.node
-    await run('MoveReplica', { volume: 'web-root', fromNode: source, toNode: '', toPool: '' })
-
-    const backup = world.disk.clone()
-
-    await run('CancelOperation', { name: status().move!.operation })
-    await until(() => status().replicas.length === 2 && status().phase === 'Ready')
-    await wait(5_000)
-    await run('MoveVirtualMachine', { name: 'web', toNode: source })
-    await wait(60_000)
-
-    faults.restore(backup)
-    await wait(120_000)
-
-    expect(guestsOf('web')).toEqual([source])
-    expect(isWriting('web')).toBe(true)
-    expect(status().attachments ?? []).not.toMatchObject([{ node: source }])
-  }))

@@ -237,27 +237,6 @@ it('needs --force to attach the only survivor of three replicas, because the oth
     expect(refusal?.details.join()).toContain('--force')
   }))
 
-it('after a cluster restore, attaching a possibly stale replica needs --force even though its peer is confirmed off', () =>
-  runScenario({}, async (scenario) => {
-    const { attempt, faults, run, wait, world } = scenario
-    const [a, b] = await createPair(scenario)
-    await wait(1_000)
-
-    const backup = world.disk.clone()
-
-    const powerOn = faults.powerOff(b)
-    await run('AttachVolume', { ...ATTACH, node: a })
-    await untilWritten(scenario)
-    faults.powerOff(a)
-    faults.restore(backup)
-    powerOn()
-    await wait(60_000)
-    await run('ConfirmNodeOff', { node: a, why: '' })
-
-    const refusal = await attempt('AttachVolume', { ...ATTACH, node: b })
-    expect(refusal?.details.join()).toContain('--force')
-  }))
-
 describe('a diskless client on the only free node', () => {
   async function attachClient(scenario: Scenario): Promise<string> {
     const node = (await createRemoteVolume(scenario, { replicas: 3 })).at(-1)!
@@ -297,25 +276,6 @@ describe('a diskless client on the only free node', () => {
       expect(kernelOf(scenario, client)).toMatchObject({ role: 'Primary', disk: 'Diskless' })
     }))
 })
-
-it('refuses to add a replica on a node that still has old replica data from before a cluster restore', () =>
-  runScenario({}, async (scenario) => {
-    const { attempt, faults, run, wait, world } = scenario
-    const [a, , c] = await createPair(scenario)
-    const add = { volume: 'v', node: c, pool: '' }
-    const backup = world.disk.clone()
-
-    await run('AddReplica', add)
-    await wait(5_000)
-    faults.restore(backup)
-    await wait(10_000)
-    await run('AttachVolume', { ...ATTACH, node: a })
-    await untilWritten(scenario)
-
-    expect((await attempt('AddReplica', add))?.message).toContain(
-      `pool ${c}/local has a foreign copy`,
-    )
-  }))
 
 it('promotes no diskless client while both replicas are unreachable, nor when the stale one returns', () =>
   runScenario({}, async (scenario) => {

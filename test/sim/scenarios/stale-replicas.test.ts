@@ -10,7 +10,6 @@ import {
   expectRepaired,
   kernelOf,
   migrateVm,
-  nodesOf,
   postponeHealing,
   statusOf,
   untilWritten,
@@ -121,37 +120,6 @@ it('has a rebooted diskless writer wait for a replica that is down, which could 
     await untilWritten(scenario)
   }))
 
-it.each(['reports once', 'is silent'])(
-  'after a cluster restore, distrusts a stale replica if its peer has moved to a writer that %s',
-  (kind) =>
-    runScenario({}, async (scenario) => {
-      const { attempt, createVolume, faults, run, until, wait, world } = scenario
-      await createVolume('v', { replicas: 2 })
-
-      const [stale = '', fromNode = '', toNode = ''] = nodesOf(scenario)
-      const backup = world.disk.clone()
-
-      await run('MoveReplica', { volume: 'v', fromNode, toNode, toPool: '' })
-      await until(() => !statusOf(scenario).move)
-      await run('AttachVolume', { ...ATTACH, node: toNode })
-      await untilWritten(scenario)
-
-      faults.cutReplication(stale)
-      await untilWritten(scenario)
-      if (kind === 'is silent') faults.cutControl(toNode)
-
-      faults.cutControl(stale)
-      faults.restore(backup)
-      await wait(3_000)
-      faults.powerOff(toNode)
-      faults.repair((nodes) => nodes.includes(stale))
-      await wait(30_000)
-
-      expect(completeDisks(scenario)).toEqual([toNode])
-      expect((await attempt('AttachVolume', { ...ATTACH, node: stale }))?.reason).toBe('in-use')
-    }),
-)
-
 it('resends a suspended write of a diskless writer to the replica that missed it', () =>
   runScenario({}, async (scenario) => {
     const { faults, run, wait, world } = scenario
@@ -197,41 +165,3 @@ it('resyncs a write that a migration target missed when its link to the diskless
     faults.isolate(other)
     await untilWritten(scenario)
   }))
-
-it.each(['still writes', 'has detached', 'is off'])(
-  'after a cluster restore, does not count on a third replica that was removed, if a node that wrote alone %s',
-  (kind) =>
-    runScenario({}, async (scenario) => {
-      const { attempt, createVolume, faults, host, run, until, wait, world } = scenario
-      await createVolume('v', { replicas: 3 })
-
-      const [stale = '', writer = '', third = ''] = nodesOf(scenario)
-      const backup = world.disk.clone()
-
-      await run('RemoveReplica', { volume: 'v', node: third })
-      await until(() => host(third).replicated.list().length === 0)
-      await run('AttachVolume', { ...ATTACH, node: writer })
-      await untilWritten(scenario)
-
-      faults.cutLink(stale, writer)
-      await untilWritten(scenario)
-      if (kind === 'has detached') await run('DetachVolume', { volume: 'v', node: writer })
-      if (kind === 'is off') faults.powerOff(writer)
-
-      await wait(5_000)
-      faults.cutLink(writer, third)
-      faults.restore(backup)
-      await wait(60_000)
-
-      expect(completeDisks(scenario)).toEqual([writer])
-
-      const refusal = await attempt('AttachVolume', { ...ATTACH, node: stale })
-      const reason = kind === 'is off' ? 'has not reported since the restore' : 'may be outdated'
-      expect(refusal?.message).toContain(reason)
-
-      faults.repair()
-      await wait(30_000)
-      await run('AttachVolume', { ...ATTACH, node: stale })
-      await untilWritten(scenario)
-    }),
-)

@@ -37,10 +37,8 @@ export interface SessionContent {
   hello(): Hello
   /** Generation of the locally stored desired state; 0 for none. */
   ledgerGeneration(): number
-  /**
-   * Summary of the stored desired state, for a restored coordinator; undefined if there is none.
-   */
-  stored?(): DesiredState | undefined
+  /** Summary of the stored desired state, for a coordinator on hold. */
+  stored?(): DesiredState
   /**
    * Stores a desired state, and resolves once it is durable. Throws FAILED_PRECONDITION if it is
    * rejected; any other error is a disk failure.

@@ -7,6 +7,7 @@ import {
   type HardwareSection,
   NO_METRICS,
   type ObservedReplica,
+  type SealedPosition,
 } from '@keelson/shared/model'
 import { seededRng } from '@keelson/shared/runtime'
 import { createFakeClock } from '@keelson/shared/testing'
@@ -42,7 +43,13 @@ const document = (generation: number): DesiredState => ({
 })
 
 /** An agent whose insides are plain variables, and a coordinator played by the test. */
-function setup(options: { clusterId?: string; accept?: (peer: MemoryPeer) => void } = {}) {
+function setup(
+  options: {
+    clusterId?: string
+    ledgerPosition?: SealedPosition
+    accept?: (peer: MemoryPeer) => void
+  } = {},
+) {
   const clock = createFakeClock({ now: 0 })
   const inside = {
     generation: 0,
@@ -69,6 +76,7 @@ function setup(options: { clusterId?: string; accept?: (peer: MemoryPeer) => voi
       cpuCount: 1,
       memoryBytes: 1,
       itemKinds: inside.itemKinds,
+      ...(options.ledgerPosition && { ledgerPosition: options.ledgerPosition }),
     }),
     ledgerGeneration: () => inside.generation,
     store: (desired) => inside.store(desired),
@@ -325,6 +333,23 @@ describe("the agent's session with the coordinator", () => {
     welcome()
     await clock.settle()
     expect(kinds(take())).toEqual(['inventory', 'observed'])
+    session.stop()
+  })
+
+  it.each([
+    ['confirms its history', { confirmsHistory: true }, 7],
+    ['has it on hold', { hold: 'its state is older' }, 0],
+    ['says nothing of its history, as one of 0.5.0', {}, 0],
+  ])('with a position, obeys or refuses a coordinator that %s', async (_, said, stored) => {
+    const ledgerPosition = { term: 'a', sequence: 3, seal: 's' }
+    const { clock, inside, peers, session } = setup({ ledgerPosition })
+    await clock.settle()
+
+    const welcome = { clusterId: 'c1', heartbeatIntervalMs: 2_000, inventoryHashes: {}, ...said }
+    peers[0]!.offer({ type: 'welcome', welcome })
+    peers[0]!.offer({ type: 'desired', desired: document(7) })
+    await clock.settle()
+    expect([inside.generation, session.status().state]).toEqual([stored, 'Active'])
     session.stop()
   })
 

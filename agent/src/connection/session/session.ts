@@ -48,6 +48,8 @@ export interface SessionStatus {
   readonly failures: number
   readonly lastError: string | undefined
   readonly refusedDocuments: number
+  /** Why the connected coordinator gives no orders, if it has said so. */
+  readonly hold: string | undefined
 }
 
 /** A session that is kept up. */
@@ -65,10 +67,15 @@ export interface Session {
 /** How long changes are gathered before they are reported. */
 const GATHER_MS = 20
 
+const UNCONFIRMED = "the coordinator has not confirmed that its state has this node's last order"
+
 /** A link that has been welcomed. */
 interface Current {
   readonly link: SessionLink
   readonly outbox: Outbox
+  readonly hold: string | undefined
+  /** Whether the coordinator's history contains all that this node has been told. */
+  readonly mayObey: boolean
   sending: boolean
 }
 
@@ -144,6 +151,7 @@ export function startSession(options: SessionOptions): Session {
   /** Runs a link until it ends. */
   async function carry(link: SessionLink): Promise<void> {
     const abilities = {
+      ...(content.stored && { summarizesLedger: true }),
       ...(content.holdersOf && { tellsHolders: true }),
       ...(content.consoles && { opensConsoles: true, capturesScreens: true }),
       ...(content.consoles?.hasDisplays && { opensDisplays: true }),
@@ -159,7 +167,12 @@ export function startSession(options: SessionOptions): Session {
     let held: DesiredState | undefined
     for await (const message of link) {
       if (current === undefined) {
-        current = { link, outbox: createOutbox(content, welcomeOf(message)), sending: false }
+        const welcome = welcomeOf(message)
+        const { confirmsHistory = hello.ledgerPosition === undefined, hold } = welcome
+        const mayObey = confirmsHistory && hold === undefined
+        if (!mayObey) log.error({ reason: hold ?? UNCONFIRMED }, 'this node keeps its last orders')
+
+        current = { link, outbox: createOutbox(content, welcome), hold, mayObey, sending: false }
         void flush()
       } else if (message.type === 'desired') {
         held = message.desired
@@ -202,6 +215,10 @@ export function startSession(options: SessionOptions): Session {
    */
   async function take(desired: DesiredState): Promise<void> {
     try {
+      if (!current?.mayObey) {
+        throw new KeelsonError('FAILED_PRECONDITION', `desired state refused: ${UNCONFIRMED}`)
+      }
+
       await content.store(desired)
     } catch (error) {
       if (!(error instanceof KeelsonError) || error.code !== 'FAILED_PRECONDITION') throw error
@@ -282,6 +299,7 @@ export function startSession(options: SessionOptions): Session {
       failures: machine.failures(),
       lastError,
       refusedDocuments,
+      hold: current?.hold,
     }),
     ended,
     stop() {

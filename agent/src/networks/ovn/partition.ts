@@ -43,7 +43,8 @@ export function startPartitionMonitor(
   let cutOffAt: number | undefined
   let checking: Promise<void> | undefined
 
-  const isConnected = (): boolean => cluster?.isCoordinatorConnected() ?? true
+  const isConnected = (): boolean =>
+    !cluster || cluster.isCoordinatorConnected() || !!cluster.isOnHold?.()
 
   async function reachesPeer(): Promise<boolean> {
     // A single silent peer has more likely failed, and then nothing can replace this gateway.

@@ -15,7 +15,7 @@ import type { Step } from './step.ts'
 const NO_EPOCH = 0
 
 /**
- * Adds the epoch, the desired peers and what the kernel has of them to the planned status of a DRBD
+ * Adds the epoch, and what the kernel has of its configuration, to the planned status of a DRBD
  * replica. The epoch is a number that the coordinator changes when it needs a fresh report; by
  * echoing it, the node confirms that the status was observed after that change.
  */
@@ -26,20 +26,13 @@ export function withEpoch(
 ): StorageItemPlan<ObservedReplica> {
   if (!replica.replication) return plan
 
-  // After a cluster restore, this shows the coordinator a configuration newer than its backup.
-  const knownPeers = {
-    epoch: replica.replication.epoch ?? NO_EPOCH,
-    nodes: replica.replication.peers.map(({ node }) => node),
-    hasDisk: replica.role === 'Diskful',
-  }
-
   // After an agent restart, the device may be Primary although DRBD has not reported that yet. So
   // the epoch is confirmed only once the kernel's state is known.
   const knowsKernelState = context.replication?.list() !== undefined
-  const epoch = knowsKernelState ? knownPeers.epoch : NO_EPOCH
+  const epoch = knowsKernelState ? (replica.replication.epoch ?? NO_EPOCH) : NO_EPOCH
   const configured = isConfigured(context, replica, replica.replication)
   const copies = context.replication?.list()?.get(replica.volumeUid)?.copies ?? 0
-  return { ...plan, observed: { ...plan.observed, epoch, knownPeers, configured, copies } }
+  return { ...plan, observed: { ...plan.observed, epoch, configured, copies } }
 }
 
 function isConfigured(

@@ -52,6 +52,8 @@ export interface ReconcilerOptions extends StepTools {
    * Whether the desired state came from a currently connected coordinator. Default: always true.
    */
   readonly isCurrent?: () => boolean
+  /** See `ClusterView.isOnHold`. */
+  readonly isOnHold?: () => boolean
   /** Marks items `provisioned` in the desired state, and resolves once that is durable. */
   readonly recordMade: (items: readonly ProvisionedItem[]) => Promise<void>
   readonly clock: Clock
@@ -119,6 +121,7 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
   // The drivers of non-storage items query this, for example before they start or migrate a VM.
   const cluster = {
     isCoordinatorConnected: () => wasDesiredStateCurrent && isCurrent(),
+    isOnHold: () => options.isOnHold?.() ?? false,
     standings: () => volumeAccessByName(options.desired(), itemStore.replicas),
     findApart: (volumes: readonly string[], node: string) =>
       describeDisconnectedVolume(options.desired(), replication, volumes, node),

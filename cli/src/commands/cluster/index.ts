@@ -6,7 +6,7 @@ import { adopt } from './adopt/index.ts'
 import { backup } from './backup.ts'
 import { ca } from './ca/index.ts'
 import { coordinator } from './coordinator.ts'
-import { deletions } from './deletions.ts'
+import { differences } from './differences.ts'
 import { joinToken } from './join-token/index.ts'
 import { recover, rotateEtcdCa, shutdown, start, upgrade } from './lifecycle/index.ts'
 import { oidc } from './oidc.ts'
@@ -33,7 +33,7 @@ export const cluster: VerbGroup = {
     recover,
     defineGroup('backup', 'back up the cluster state', [backup]),
     restore,
-    deletions,
+    differences,
     settings,
     transitEncryption,
     vmEngine,

@@ -25,7 +25,7 @@ import { backupHandlers } from './backup.ts'
 import { type CertificateApiOptions, certificateHandlers } from './certificates.ts'
 import { changeHandlers } from './changes.ts'
 import { forgetCoordinatorHandlers } from './coordinators.ts'
-import { heldDeletionHandlers } from './held-deletions.ts'
+import { differenceHandlers } from './differences.ts'
 import { createReportedFindings } from './reported-findings.ts'
 import { shutdownHandlers } from './shutdown.ts'
 import { type SignInOptions, signInHandlers } from './sign-in.ts'
@@ -123,7 +123,7 @@ export function clusterHandlers(
     },
 
     ...forgetCoordinatorHandlers(current),
-    ...heldDeletionHandlers(current),
+    ...differenceHandlers(current),
     ...shutdownHandlers(current),
     ...archiveKeyHandlers(current),
     ...backupHandlers(current, clock, options.uploads),

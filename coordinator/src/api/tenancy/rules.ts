@@ -120,6 +120,8 @@ export const RULES: Readonly<Record<string, TenantMethodRule>> = {
   ForgetCoordinator: 'closed',
   ShutDownCluster: 'closed',
   StartCluster: 'closed',
+  GetDifferences: 'closed',
+  AcceptDifferences: 'closed',
   ListHeldDeletions: 'closed',
   ConfirmHeldDeletions: 'closed',
   ReportViolations: 'closed',

@@ -114,13 +114,3 @@ it('deleting a VM during its import also deletes its volumes, so that a new impo
   await start()
   await expect(record(COMPLETE)).rejects.toThrow('taken over')
 })
-
-it("after the cluster state is restored, an unfinished VM import fails without writing to or deleting the VM's volumes", async () => {
-  const [name = ''] = cluster.state.virtualMachines.sortedIds()
-  await submit('BeginRecovery', { kind: 'virtualMachine', name })
-  await expect(write({ lengthBytes: 4096 })).rejects.toThrow('is not being imported')
-  await expect(start()).rejects.toThrow('exists')
-  await settle()
-  expect(phase()).toBe('Failed')
-  expect([...cluster.state.volumes.values()]).toMatchObject([{ status: { phase: 'Ready' } }])
-})

@@ -32,7 +32,6 @@ import {
   virtualMachines,
   withVmDefaults,
 } from '../../kinds/index.ts'
-import { nodeOfUnmanaged } from '../../state/index.ts'
 import { readCopyLimit } from '../copy-limit.ts'
 import { withDecodedOwner } from '../kubernetes-owner.ts'
 import { authorizeMutation } from '../mutation.ts'
@@ -115,13 +114,6 @@ export function virtualMachineHandlers(
     async deleteVirtualMachine(request, context) {
       const { actor, term } = authorizeMutation(current, context)
       const { name } = request
-      const { nodes, virtualMachines: managed } = term.pipeline.state
-      if (request.force && !managed.has(name) && nodeOfUnmanaged(nodes, name)) {
-        const fields = { uid: name, dryRun: request.dryRun }
-        await term.pipeline.submit(term.admission.plain('DeleteUnmanagedVm', actor, fields))
-        return { virtualMachine: undefined, deletedVolumes: [] }
-      }
-
       const { meta, ...before } = findVm(term.pipeline.state, name)
       const command = term.admission.plain('DeleteVirtualMachine', actor, request)
       const { outcome, record } = await term.pipeline.submit(command)

@@ -7,6 +7,7 @@ import type {
   HardwareProfileSpec,
   Move,
   PlacementReport,
+  StateDifference,
   TenantResources,
   Volume,
 } from '@keelson/shared/model'
@@ -146,6 +147,8 @@ export interface DecisionOutcome {
   readonly losses?: NodeLossImpact
   /** The resources released from a node that is off. */
   readonly released?: ReleasedWorkloads
+  /** How the nodes differed from the cluster state. */
+  readonly differences?: readonly StateDifference[]
   /** Snapshots of one moment. */
   readonly snapshots?: readonly string[]
   /** What a namespace of Kubernetes may allow. */

@@ -43,7 +43,6 @@ const RULES = {
   PartialRestore: { find: byPartialRestore, withholds: true, startRefusal: 'partly-restored' },
   DiskOperation: { find: byDiskOperation, withholds: true },
   DisksElsewhere: { find: byUnreachableDisk, withholds: true },
-  Recovery: { find: byRecovery },
 } satisfies Record<string, HoldRule>
 
 /** What can hold a VM. It is the reason of the VM's condition `Held`. */
@@ -236,14 +235,5 @@ function byUnreachableDisk(state: StateView, vm: VmRecord): HoldCause | undefine
     message: `its volume "${volume.meta.name}" is on another node`,
     remedy:
       "an administrator can move the volume to the VM's node with keelson volume replica migrate",
-  }
-}
-
-function byRecovery(_: StateView, { recovery }: VmRecord): HoldCause | undefined {
-  if (!recovery) return undefined
-
-  return {
-    message: 'the cluster state was restored, and the VM may already run on another node',
-    remedy: 'keelson cluster status names the nodes that have yet to report',
   }
 }

@@ -12,8 +12,7 @@ import { decideSetDeletionProtection } from '../across-kinds/protect.ts'
 import { decideTellCarriers } from '../assignments/index.ts'
 import { protectRestores } from '../backups/backup/restore-guard.ts'
 import { decideAdvanceSchedule } from '../backups/schedule/index.ts'
-import { refuseAllocations } from '../cluster/recovery/allocations.ts'
-import { withDeletionConsent } from '../cluster/recovery/consent.ts'
+import { refuseWhileOnHold } from '../cluster/history/index.ts'
 import { enforceIsolation } from '../cluster/tenant/isolation.ts'
 import { enforceQuotas } from '../cluster/tenant/quota.ts'
 import { enforceTenantState } from '../cluster/tenant/suspension.ts'
@@ -72,12 +71,13 @@ const DECISIONS: Decisions<Command['type']> = Object.assign(
  */
 export function decide(state: StateView, command: Command): Decision {
   const { stamp } = command
+  refuseWhileOnHold(state, command)
   enforcePreconditions(state, stamp)
 
   // Node reports and controller repairs concern existing resources, so quotas do not apply.
   const isRequest = stamp.actor.startsWith('user/') && command.type !== 'ReportVirtualMachine'
   const decision = isRequest
-    ? withDeletionConsent(state, command, withDeletions(state, decideChecked(state, command, true)))
+    ? withDeletions(state, decideChecked(state, command, true))
     : decideUnchecked(state, command)
 
   const counted = withUsageCounted(state, stamp, withVmsKeptClosed(state, decision))
@@ -101,6 +101,5 @@ function decideChecked(state: StateView, command: Command, hasQuota: boolean): D
   if (hasQuota) enforceQuotas(state, decision.writes, decision.outcome.temporaryVolume)
 
   enforceLimits(state, decision.writes)
-  refuseAllocations(state, decision.writes)
   return decision
 }

@@ -16,7 +16,7 @@ import {
   type VolumeVerification,
 } from '@keelson/shared/model'
 import { pairSecret } from '@keelson/shared/pki'
-import { isFormerPeer, isReplaced, readsAsZeros, shouldClearOutdated } from '../../kinds/index.ts'
+import { isReplaced, readsAsZeros, shouldClearOutdated } from '../../kinds/index.ts'
 import {
   connectedReplicas,
   firstReplica,
@@ -94,12 +94,6 @@ function configuredReplicas(state: StateView, volume: Volume): readonly Replica[
   )
 }
 
-/** Whether `own` must not connect to `peer`. */
-function isRefused(volume: Volume, own: Replica, peer: Replica): boolean {
-  const { node } = peer
-  return isRetired(volume, peer) || isReplaced(volume, node) || isFormerPeer(volume, own.node, node)
-}
-
 /** An administrator has paused all of the volume's resyncs, or the one to this node is queued. */
 function isCopyHeld({ status }: Volume, { node }: Replica): boolean {
   return status.resyncPaused === true || (status.resyncWaitingNodes?.includes(node) ?? false)
@@ -119,7 +113,7 @@ function desiredPeer(state: StateView, volume: Volume, own: Replica, peer: Repli
   const record = state.nodes.get(node)
   const isUnusable = record && (!replicationProfileOf(record) || replicationAddressProblem(record))
   const address =
-    isUnusable || isRefused(volume, own, peer)
+    isUnusable || isRetired(volume, peer) || isReplaced(volume, node)
       ? refusedAddress(state.nodes.get(own.node)?.status.replication?.address ?? '', nodeId)
       : record?.status.replication?.address
 
@@ -137,11 +131,15 @@ function isHalfUpgraded(
   return state.nodes.get(peer.node)?.status.replication?.quorum === false
 }
 
+/** An HMAC key that no node has, and that outlives CA rotations. */
+export function lastingKeyOf(state: StateView): Buffer | string {
+  const { privateKeyPem = '', rotated } = state.authority.get('ca') ?? {}
+  return rotated ? Buffer.from(rotated.replicationKey, 'hex') : privateKeyPem
+}
+
 /** The shared secret that authenticates a volume's nodes; other nodes cannot derive it. */
 function secretOf(state: StateView, volume: Volume): string {
-  const { privateKeyPem = '', rotated } = state.authority.get('ca') ?? {}
-  const key = rotated ? Buffer.from(rotated.replicationKey, 'hex') : privateKeyPem
-  return createHmac('sha256', key)
+  return createHmac('sha256', lastingKeyOf(state))
     .update(`drbd/${contentUidOf(volume)}`)
     .digest('hex')
     .slice(0, 32)

@@ -12,7 +12,7 @@ import {
   sameData,
 } from '@keelson/shared/model'
 import type { OnFault } from '../../kinds/index.ts'
-import type { RecordKind, StateView } from '../../state/index.ts'
+import { positionOf, type RecordKind, type StateView } from '../../state/index.ts'
 import {
   desiredReplicaOn,
   desiredReplicas,
@@ -20,6 +20,7 @@ import {
   inNodeOrder,
   isVolumeProvisioned,
 } from './desired-state.ts'
+import { sealPosition } from './position-seal.ts'
 import { fitInMessage } from './size-limit.ts'
 
 /** What a session remembers of its last desired state. */
@@ -120,7 +121,9 @@ export function createDesiredStateCache({
   return {
     next(node, onFault) {
       catchUp()
-      const rest = fitInMessage(state, desiredWithoutReplicas(state, node, onFault), onFault)
+      const fitted = fitInMessage(state, desiredWithoutReplicas(state, node, onFault), onFault)
+      const newest = positionOf(state)
+      const rest = newest ? { ...fitted, position: sealPosition(state, newest) } : fitted
       const known = sentTo(node)
       const sent = known ?? { rest, replicas: new Map(), stale: new Set() }
       const { before, now } = renew(sent, node, staleOf(sent, rest))

@@ -6,11 +6,11 @@
 import { AssertionError, KeelsonError } from '@keelson/shared/errors'
 import { isOutsideUpgradeWindow, type Snapshot } from '@keelson/shared/model'
 import type { Clock } from '@keelson/shared/runtime'
+import { whyNodeOnHold } from '../../state/index.ts'
 import type { Change, Pipeline } from '../../store/commit/index.ts'
 import { createDesiredStateCache, type DesiredStateCache } from './desired-state-cache.ts'
 import { type SyncFault, syncFault } from './faults.ts'
 import { createPacer } from './pacer.ts'
-import { isWithheld } from './recovery.ts'
 import { endSession, type Session, sendToAgent } from './session.ts'
 
 /** Sends desired states to connected nodes. */
@@ -95,8 +95,8 @@ export function createDesiredStateSender(
       return
     }
 
-    // Each heartbeat tries again.
-    if (isWithheld(state, session, clock.now())) return
+    // A hold that has just begun ends the session only once it is durable.
+    if (session.hold || whyNodeOnHold(state, session.link.node)) return
 
     const next = build(keeper, session, checked)
     if (!next) return

@@ -30,21 +30,9 @@ import {
   tasksOf,
   transfersOn,
 } from '../../kinds/index.ts'
-import {
-  firstReplica,
-  makeRoomForTarget,
-  nodesWithProtectedData,
-  poolId,
-  type StateView,
-} from '../../state/index.ts'
+import { firstReplica, makeRoomForTarget, poolId, type StateView } from '../../state/index.ts'
 import { desiredIoSuspensions } from './desired-io-suspensions.ts'
 import { desiredReplication } from './desired-replication.ts'
-import {
-  type HeldDeletion,
-  isReplicaHeld,
-  type OnHeld,
-  withoutHeldDeletions,
-} from './held-deletions.ts'
 
 /** Pure; reads only what is placed on the node. */
 export function deriveDesiredState(state: StateView, node: string): DesiredState {
@@ -69,7 +57,6 @@ export function desiredWithoutReplicas(
   state: StateView,
   node: string,
   onFault?: OnFault,
-  onHeld?: OnHeld,
 ): DesiredState {
   const cluster = state.cluster.get('info')
   assert(cluster, 'the cluster has an id before any host')
@@ -78,7 +65,7 @@ export function desiredWithoutReplicas(
   const diskTasks = desiredDiskTasks(state, node)
   const transfers = transfersOn(state, node)
   const items = desiredItems(state, node, onFault)
-  const desired: DesiredState = {
+  return {
     clusterId: cluster.clusterId,
     node,
     generation: state.generations.get(node)?.generation ?? 0,
@@ -90,25 +77,6 @@ export function desiredWithoutReplicas(
     ...(items.length > 0 && { items }),
     ...(transfers.length > 0 && { transfers }),
   }
-
-  return withoutHeldDeletions(state, desired, onHeld)
-}
-
-/** The orders that are left out of the desired states since a restore of the cluster state. */
-export function heldDeletions(state: StateView): readonly HeldDeletion[] {
-  const held: HeldDeletion[] = []
-  const onHeld: OnHeld = (deletion) => held.push(deletion)
-
-  for (const { meta } of nodesWithProtectedData(state.nodes)) {
-    for (const name of inNodeOrder(state.nodeIndex.volumesOn(meta.name))) {
-      desiredReplicaOn(state, state.volumes.get(name)!, meta.name, onHeld)
-    }
-
-    // The node's session reports the items that cannot be built.
-    desiredWithoutReplicas(state, meta.name, () => undefined, onHeld)
-  }
-
-  return held
 }
 
 /**
@@ -147,15 +115,13 @@ export function desiredReplicaOn(
   state: StateView,
   stored: Volume,
   node: string,
-  onHeld?: OnHeld,
 ): DesiredReplica | undefined {
   // A move of 0.5.0 is stored with its source retired only after the next report.
   const volume = makeRoomForTarget(state, stored)
   const replica = volume.status.replicas.find((candidate) => candidate.node === node)
   if (!replica || waitsForSource(state, volume, replica)) return undefined
 
-  const desired = desiredReplica(state, volume, replica)
-  return isReplicaHeld(state, node, desired, onHeld) ? undefined : desired
+  return desiredReplica(state, volume, replica)
 }
 
 /**

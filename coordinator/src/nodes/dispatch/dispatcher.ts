@@ -7,7 +7,7 @@
 import { errorChain, KeelsonError } from '@keelson/shared/errors'
 import type { AgentMessage, CoordinatorMessage, Hello, ObservedState } from '@keelson/shared/model'
 import type { Clock } from '@keelson/shared/runtime'
-import type { NodePresence } from '../../kinds/index.ts'
+import type { LedgerReport, NodePresence } from '../../kinds/index.ts'
 import type { StateView } from '../../state/index.ts'
 import { createRecentMetrics, type RecentMetrics } from '../../telemetry/metrics-history/index.ts'
 import { createAgentRequests } from './agent-requests.ts'
@@ -20,10 +20,10 @@ import {
   type ForeignDataRequest,
 } from './foreign-data.ts'
 import { createGuestPasswordRequests, type GuestPasswordRequest } from './guest-passwords.ts'
+import { followHolds, ledgerReports, noteLedgerReport } from './hold.ts'
 import { askForHolders, HOLDERS_TIMEOUT_MS } from './holders.ts'
 import { createPoolKeyRequests, type PoolKeyRequest } from './pool-keys.ts'
 import { mergeMetricsWithRates } from './rates.ts'
-import { awaitsReport, recoverNode } from './recovery.ts'
 import { withRepeatedDeletions } from './repeated-deletions.ts'
 import { recordInventory, recordObserved } from './reports.ts'
 import { createScreenshotRequests } from './screenshots.ts'
@@ -48,6 +48,8 @@ export interface Dispatcher {
   accept(link: AgentLink): AgentSession
   presence(node: string): NodePresence | undefined
   readonly readings: RecentMetrics
+  /** What the connected nodes on hold have. */
+  ledgerReports(): ReadonlyMap<string, LedgerReport>
   /** What cannot be exchanged with the connected nodes. */
   faults(): readonly SyncFault[]
   /**
@@ -92,6 +94,7 @@ export function createDispatcher(options: DispatcherOptions): Dispatcher {
   const consoles = createConsoles()
   const documents = createDesiredStateSender(pipeline, clock, sessions)
   const door = createSessionAdmission(options, sessions)
+  const stopFollowingHolds = followHolds(pipeline, sessions)
 
   const unsubscribe = pipeline.feed.subscribe(({ changes }) => {
     for (const { id, kind, value } of changes) {
@@ -106,10 +109,9 @@ export function createDispatcher(options: DispatcherOptions): Dispatcher {
     if (link.turn) await link.turn()
 
     const session = await door.letIn(link, hello, isOver)
-    sendToAgent(session, welcomeTo(pipeline.state, link.node, heartbeatIntervalMs))
+    sendToAgent(session, welcomeTo(pipeline.state, session, heartbeatIntervalMs))
 
-    // Always sent on a new session: what the agent has may be of this generation and still differ,
-    // when the number was given once before the state was restored from a backup.
+    // Always sent on a new session, because the agent acts fully only on one from this session.
     documents.sendNow(session)
     return session
   }
@@ -127,7 +129,7 @@ export function createDispatcher(options: DispatcherOptions): Dispatcher {
         noteHeartbeat(session, message, readings)
         return documents.catchUp(session)
       case 'inventory':
-        return recordInventory(pipeline, admission, session, message)
+        return session.hold ? undefined : recordInventory(pipeline, admission, session, message)
       case 'holders':
         return holders.answered(message.id, message.holders)
       case 'screen':
@@ -141,6 +143,8 @@ export function createDispatcher(options: DispatcherOptions): Dispatcher {
       case 'console':
         return consoles.said(session.link, message)
       case 'observed':
+        if (session.hold) return noteLedgerReport(session, message.observed)
+
         session.appliedGeneration = message.observed.appliedGeneration
         // What was carried out was stored.
         session.ledgerGeneration = Math.max(session.ledgerGeneration, session.appliedGeneration)
@@ -158,6 +162,7 @@ export function createDispatcher(options: DispatcherOptions): Dispatcher {
   return {
     accept: (link) => acceptSession((...said) => begin(link, ...said), handle, ended),
     readings,
+    ledgerReports: () => ledgerReports(sessions),
     faults: () => [...sessions.values()].flatMap(faultsOf),
     holdersOf: (node, volumeUids) => askForHolders(holders, sessions.get(node), volumeUids),
     openConsole(node, vmUid, kind) {
@@ -175,6 +180,7 @@ export function createDispatcher(options: DispatcherOptions): Dispatcher {
     stop(error) {
       door.close(error)
       unsubscribe()
+      stopFollowingHolds()
       documents.stop()
       endAll(sessions, error, options.onError)
     },
@@ -199,9 +205,6 @@ async function recordReport(
   observed: ObservedState,
 ): Promise<void> {
   const { admission, pipeline } = options
-  if (observed.full && awaitsReport(pipeline.state, session.link.node)) {
-    await recoverNode(options, session, observed)
-  }
 
   // A full report ends a gap in the replicas' reports. An agent that has lost its ledger begins
   // with an empty one, and reports its replicas only after it has received its desired state.
@@ -265,7 +268,7 @@ function endAll(
 
 function welcomeTo(
   state: StateView,
-  node: string,
+  { hold, link: { node } }: Session,
   heartbeatIntervalMs: number,
 ): CoordinatorMessage {
   const inventoryHashes: Record<string, string> = {}
@@ -275,10 +278,10 @@ function welcomeTo(
   }
 
   const clusterId = state.cluster.get('info')?.clusterId ?? ''
-  const recovery = awaitsReport(state, node) && { wantsStored: true }
+  const history = hold ? { hold, wantsStored: true } : { confirmsHistory: true }
   return {
     type: 'welcome',
-    welcome: { clusterId, heartbeatIntervalMs, inventoryHashes, ...recovery },
+    welcome: { clusterId, heartbeatIntervalMs, inventoryHashes, ...history },
   }
 }
 

@@ -4,12 +4,12 @@
  */
 import { createHmac, timingSafeEqual } from 'node:crypto'
 import type { Position, SealedPosition } from '@keelson/shared/model'
-import { deriveReplicationKey } from '../../auth/authority/index.ts'
 import type { StateView } from '../../state/index.ts'
+import { lastingKeyOf } from './desired-replication.ts'
 
 /** Every state of the cluster can check the seal, because its key outlives CA rotations. */
 export function sealPosition(state: StateView, { sequence, term }: Position): SealedPosition {
-  const key = Buffer.from(deriveReplicationKey(state.authority.get('ca')!), 'hex')
+  const key = lastingKeyOf(state)
   const seal = createHmac('sha256', key).update(`position/${term}/${sequence}`).digest('base64url')
   return { term, sequence, seal }
 }

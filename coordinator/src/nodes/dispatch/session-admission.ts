@@ -3,12 +3,12 @@
  */
 
 import { KeelsonError } from '@keelson/shared/errors'
-import type { Hello } from '@keelson/shared/model'
+import type { Hello, Node } from '@keelson/shared/model'
 import type { Clock } from '@keelson/shared/runtime'
 import { type Admission, hasReplicationChanged } from '../../kinds/index.ts'
-import { replicationPeerNodes } from '../../state/index.ts'
+import { replicationPeerNodes, whyNodeOnHold } from '../../state/index.ts'
 import type { Pipeline } from '../../store/commit/index.ts'
-import { detectRollback } from './recovery.ts'
+import { checkHistory } from './hold.ts'
 import { chunks } from './reports.ts'
 import { type AgentLink, endSession, newSession, type Session } from './session.ts'
 
@@ -49,7 +49,8 @@ export function createSessionAdmission(
   let hellos = 0
   let closed: KeelsonError | undefined
 
-  async function record({ address, node }: AgentLink, hello: Hello): Promise<void> {
+  /** Returns whether the node was on hold. */
+  async function record({ address, node }: AgentLink, hello: Hello): Promise<boolean> {
     if (hello.node !== node) {
       throw new KeelsonError(
         'PERMISSION_DENIED',
@@ -58,11 +59,20 @@ export function createSessionAdmission(
     }
 
     const before = state.nodes.get(node)
-    const marks = detectRollback(options, hello, sessions)
-    if (marks.length > 0) await Promise.all(marks)
+    const checked = checkHistory(pipeline, admission, hello)
 
-    await submit(admission.plain('RecordHello', `node/${node}`, { hello, address }))
+    // A reboot or a new address raises generations, which would hide that other nodes are ahead.
+    // The node says both again when its hold ends.
+    const facts = before && whyNodeOnHold(state, node) ? withKnownBoot(hello, before) : hello
+    const recorded = submit(
+      admission.plain('RecordHello', `node/${node}`, { hello: facts, address }),
+    )
+
+    await Promise.all([checked, recorded])
+
+    if (facts !== hello) return true
     if (before && hasReplicationChanged(before, hello, address)) await tellPeers(options, node)
+    return false
   }
 
   return {
@@ -77,7 +87,7 @@ export function createSessionAdmission(
       else arrivals.set(node, clock.now())
 
       const awaySince = state.nodes.get(node)?.status.offlineSince
-      await record(link, hello).catch((error) => {
+      const wasOnHold = await record(link, hello).catch((error) => {
         arrivals.delete(node)
         throw error
       })
@@ -100,7 +110,12 @@ export function createSessionAdmission(
         )
       }
 
-      const session = newSession(link, hello, { order, begunAt: clock.now(), awaySince })
+      const hold = whyNodeOnHold(state, node)
+      if (wasOnHold && !hold) {
+        throw new KeelsonError('UNAVAILABLE', 'the hold on this node has ended; reconnect')
+      }
+
+      const session = newSession(link, hello, { order, begunAt: clock.now(), awaySince, hold })
       sessions.set(node, session)
       arrivals.delete(node)
       if (older) endSession(older, newerSession(node))
@@ -112,6 +127,11 @@ export function createSessionAdmission(
       closed = error
     },
   }
+}
+
+function withKnownBoot({ replication: _, ...hello }: Hello, { status }: Node): Hello {
+  const { bootId, replication } = status
+  return { ...hello, bootId, ...(replication && { replication }) }
 }
 
 function newerSession(node: string): KeelsonError {

@@ -9,6 +9,7 @@ import type {
 } from '@keelson/shared/model'
 import { FOREIGN_DATA_CAPABILITY } from '@keelson/shared/model'
 import type { Timer } from '@keelson/shared/runtime'
+import type { LedgerReport } from '../../kinds/index.ts'
 import type { SentDesiredState } from './desired-state-cache.ts'
 import type { SessionFaults } from './faults.ts'
 
@@ -40,6 +41,11 @@ export interface Session {
   readonly bootId: string
   /** When the node was last seen before this session, if it had been offline. */
   readonly awaySince: number | undefined
+  /** Why it carries no orders; undefined if it does. */
+  readonly hold: string | undefined
+  readonly summarizesLedger: boolean
+  /** What the node has reported while on hold. */
+  ledgerReport?: LedgerReport
   lastSeenAt: number
   /** Whether what it said waits for its turn or for the store: nothing more is read meanwhile. */
   isHeldBack: boolean
@@ -75,7 +81,7 @@ export interface Session {
 export function newSession(
   link: AgentLink,
   hello: Hello,
-  begun: Pick<Session, 'order' | 'begunAt' | 'awaySince'>,
+  begun: Pick<Session, 'order' | 'begunAt' | 'awaySince' | 'hold'>,
 ): Session {
   const { bootId, ledgerGeneration } = hello
   return {
@@ -89,6 +95,7 @@ export function newSession(
     readings: undefined,
     cutOffAt: undefined,
     faults: { sending: [], reports: new Map() },
+    summarizesLedger: hello.summarizesLedger === true,
     tellsHolders: hello.tellsHolders === true,
     opensConsoles: hello.opensConsoles === true,
     opensDisplays: hello.opensDisplays === true,

@@ -1,6 +1,7 @@
 /** Starts BMC monitoring and automatic fencing when this coordinator becomes the leader. */
 import type { KeelsonError } from '@keelson/shared/errors'
 import { type Clock, type Rng, startReconcileLoop } from '@keelson/shared/runtime'
+import { isClusterOnHold } from '../../kinds/index.ts'
 import { type AutoFence, createAutoFence } from './auto-fence.ts'
 import { type Bmcs, createBmcs, type PowerDeps } from './bmcs.ts'
 import { changePower, type PowerChange } from './changes.ts'
@@ -58,7 +59,7 @@ export function startPowerControl(options: PowerControlOptions): PowerControl {
     periodMs: PERIOD_MS,
     onError,
     async pass() {
-      if (!isStarting) await autoFence.pass()
+      if (!isStarting && !isClusterOnHold(options.pipeline.state)) await autoFence.pass()
 
       monitor.pass()
     },

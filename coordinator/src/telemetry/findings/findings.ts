@@ -11,6 +11,7 @@ import { type ExplainedGroup, explainFindings } from './causes.ts'
 import { type ControlPlaneStatus, clusterFindings } from './cluster.ts'
 import { convergenceFindings } from './convergence.ts'
 import { drbdVersionFinding } from './drbd-versions.ts'
+import { holdFindings } from './hold.ts'
 import { clockFinding, storeDiskFindings } from './hosts.ts'
 import { sharedImageFinding } from './images.ts'
 import { invalidRecords } from './invalid-records.ts'
@@ -22,7 +23,6 @@ import { networkFindings } from './networks.ts'
 import { nodeFindings } from './nodes.ts'
 import { oldAgentFindings } from './old-agents.ts'
 import { stalledOperationFindings } from './operations.ts'
-import { recoveryFindings } from './recovery.ts'
 import { soleCopyFindings } from './sole-copies.ts'
 import { poolFindings, storageFindings } from './storage.ts'
 import { syncFinding } from './sync.ts'
@@ -76,7 +76,7 @@ export function findingsOf(state: StateView, around: ControlPlaneStatus): readon
     ...oldAgentFindings(state),
     drbdVersionFinding(state),
     sharedImageFinding(state),
-    ...recoveryFindings(state),
+    ...holdFindings(state),
     overdueMaintenance(state, around.now),
     invalidRecords(state),
     syncFinding(around.syncFaults ?? []),

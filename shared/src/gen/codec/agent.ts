@@ -156,6 +156,7 @@ export const helloCodec = to.record<pb.Hello, model.Hello>({
   ledgerPosition: to.optional(sealedPositionCodec),
   archivePosition: to.optional(sealedPositionCodec),
   archiveFile: to.optional(archiveFileCodec),
+  summarizesLedger: to.optional(to.bool),
 })
 
 export const welcomeCodec = to.record<pb.Welcome, model.Welcome>({

@@ -269,6 +269,8 @@ export interface Hello {
   readonly archivePosition?: SealedPosition
   /** Absent unless the node has an intact archive, to which transactions can be appended. */
   readonly archiveFile?: ArchiveFile
+  /** Whether ObservedState.stored has all replicas. Agents of 0.5.0 leave most of them out. */
+  readonly summarizesLedger?: boolean
 }
 
 /** Answer to Hello. */
@@ -755,7 +757,7 @@ export interface ObservedReplica {
    * if work for an earlier epoch may still take effect. Agents before 0.5.0 leave it out.
    */
   readonly epoch?: number
-  /** What the node was last told about its peers. Absent without replication, and before 0.5.0. */
+  /** Only agents of 0.5.0 set it, and nothing reads it. */
   readonly knownPeers?: KnownPeers
   /**
    * The kernel had the peers and `copies` of this epoch before the state was read, or the resource
@@ -855,8 +857,8 @@ export interface ObservedState {
   /** Things of all other kinds that the agent can make. */
   readonly items?: readonly ObservedItem[]
   /**
-   * Summary of the desired state that the agent has stored: VMs, their ports, networks and diskless
-   * replicas. Set only in the first report, and only if the Welcome asked for it.
+   * The desired state that the agent has stored, without secrets or user data. Set only in the
+   * first report, and only if the Welcome asked for it.
    */
   readonly stored?: DesiredState
 }

@@ -28,6 +28,7 @@ export const RESOURCE_NOUNS = {
 
 /** The maximum size of lists and maps. */
 export const MAX_ITEMS = {
+  AcceptDifferencesRequest: {"offNodes":10000},
   AddNodes: {"labels":64},
   AffinityRule: {"names":1000},
   BatchCreateVirtualMachinesRequest: {"requests":256},

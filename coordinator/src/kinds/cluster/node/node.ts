@@ -161,8 +161,6 @@ export function decideRecordHello(state: StateView, command: CommandOf<'RecordHe
     recordReboot(draft, hello.node)
   }
 
-  skipPastNodeGeneration(draft, hello)
-
   // The node's DRBD configuration depends on its replication details, such as its address. If they
   // have changed, the node needs a new desired state.
   if (
@@ -193,25 +191,6 @@ export function decideReportClone(
   )
 
   return draft.decision({ name: node })
-}
-
-/**
- * Raises the node's desired-state generation above the generation that its agent has stored
- * (`ledgerGeneration`), if the agent is ahead. That happens after the coordinator is restored from
- * a backup, and the agent would otherwise reject new desired states as outdated.
- */
-function skipPastNodeGeneration(draft: Draft, { node, ledgerGeneration }: Hello): void {
-  const storedGeneration = draft.state.generations.get(node)?.generation ?? 0
-  if (ledgerGeneration <= storedGeneration) return
-
-  draft.put('generation', node, { generation: ledgerGeneration + 1 })
-  draft.event(
-    'Warning',
-    'NodeAhead',
-    `node/${node}`,
-    `the node has desired-state generation ${ledgerGeneration}, but the coordinator has ` +
-      `${storedGeneration}: restored from a backup?`,
-  )
 }
 
 /**

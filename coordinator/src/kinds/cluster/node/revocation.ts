@@ -31,6 +31,10 @@ export function decideRevokeNodeCertificate(
   draft.put('machine', node, { ...key, certificateGeneration, revokedAt: stamp.now })
   revokeTunnelKey(draft, node)
 
+  // Its word no longer counts, so it cannot keep the cluster on hold.
+  const { ahead, ...distrusted } = draft.get('node', node)!
+  if (ahead) draft.put('node', node, distrusted)
+
   for (const token of state.joinTokens.values()) {
     if (token.node === node && token.expiresAt > stamp.now) draft.remove('joinToken', token.id)
   }

@@ -28,10 +28,10 @@ export function createTransitionCheck(
       const stageNow = stageOfOperation(state, current)
 
       // An operation may end at any stage if its resource is being deleted, or if the command
-      // removes lost hardware, as LoseNode and ForgetNode do.
+      // removes lost hardware, as LoseNode and ForgetNode do, or gives up a lost history.
       const isResourceDeleted = stageNow === undefined
-      const removesLostHardware = /^(Forget|Lose)/.test(type)
-      if (isResourceDeleted || removesLostHardware) return []
+      const givesUpLoss = /^(Forget|Lose|AcceptDifference)/.test(type)
+      if (isResourceDeleted || givesUpLoss) return []
 
       // For an operation that has ended, its final phase, such as Failed, counts as the new stage.
       const newStage = current.phase === 'Running' ? stageNow : current.phase

@@ -3,7 +3,7 @@
  * every node has confirmed its removal.
  */
 import { KeelsonError } from '@keelson/shared/errors'
-import { nodesWithUnmanaged, type StateView } from '../../../state/index.ts'
+import type { StateView } from '../../../state/index.ts'
 
 /** OVN's numbers end here. */
 const LAST_KEY = 2 ** 24 - 1
@@ -23,10 +23,6 @@ export function allocateTunnelKeys(
 
   for (const { joinKey, key, meta } of state.table('router').values()) {
     for (const one of [key, joinKey]) taken.set(one, `router "${meta.name}"`)
-  }
-
-  for (const { unmanagedSegments = [] } of nodesWithUnmanaged(state.nodes)) {
-    for (const key of unmanagedSegments) taken.set(key, 'a network that is not in the backup')
   }
 
   if (requestedKey === 0) return lowestFreeKeys(taken, { last: LAST_KEY, count, what: 'segment' })

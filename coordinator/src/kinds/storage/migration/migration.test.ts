@@ -206,19 +206,6 @@ describe('a storage migration', () => {
       expect(cluster.state.volumes.sortedIds()).toEqual(['v'])
     },
   )
-
-  it('fails and keeps both the old and the new copy if the cluster state is restored from a backup made during the copy', async () => {
-    const cluster = await unreplicated(VM)
-    const { operation } = cluster.run('MigrateVolume', 'v', TO_Q)
-    runUntil(cluster, 'Copying')
-    cluster.run('BeginRecovery', 'a', { kind: 'node', name: 'a' })
-    cluster.run('EndNodeRecovery', 'a', { node: 'a', data: [], segments: [] })
-    expect(resultOf(cluster, operation)).toMatch(/^Failed: the cluster was restored/)
-    expect(cluster.state.volumes.sortedIds().map((name) => placesOf(cluster, name))).toEqual([
-      'a/q',
-      'a/p',
-    ])
-  })
 })
 
 describe('a VM with unreplicated disks', () => {

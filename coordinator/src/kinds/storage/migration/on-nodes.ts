@@ -33,14 +33,6 @@ function volumesMigratedBy(state: StateView, node: string): readonly Volume[] {
     )
 }
 
-/** Fails the node's storage migrations after a cluster restore, as their progress is unknown. */
-export function failRestoredMigrations(draft: Draft, node: string): void {
-  for (const volume of volumesMigratedBy(draft.state, node)) {
-    const failed = withMigration(volume, { error: 'the cluster was restored from a backup' })
-    putVolume(draft, advanceVolumeOperation(draft, volumeMigration, failed))
-  }
-}
-
 /** The instructions for the agent, if one of the VM's disks is being copied on the node. */
 export function diskCopyOrderOf(
   state: StateView,

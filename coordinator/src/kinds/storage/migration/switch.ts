@@ -10,12 +10,7 @@ import { findPartialRestore } from '../../common/partial-restore.ts'
 import { describeReplicaLocations } from '../replica/allocation.ts'
 import { dataReplicas } from '../replica/preconditions.ts'
 import { withStatus } from '../replica/status.ts'
-import {
-  putVolume,
-  touchNodes,
-  volumeSubject,
-  withoutAttachment,
-} from '../replica/volume-record.ts'
+import { touchNodes, volumeSubject, withoutAttachment } from '../replica/volume-record.ts'
 import { markDeleting } from '../volume/volume.ts'
 
 /** The volume with changes to its migration. */
@@ -78,30 +73,14 @@ export function switchToTarget(draft: Draft, volume: Volume, target: Volume): Vo
 
 /**
  * Abandons a storage migration, and returns the volume with its old replicas. Deletes the temporary
- * volume with the new replicas, except after a cluster restore: the migration may have finished
- * since the backup, and left the current data there.
+ * volume with the new replicas.
  */
 export function discardTarget(draft: Draft, volume: Volume): Volume {
   const target = findTarget(draft, volume)
-
-  // A node has `awaitsReport` from a restore of the cluster state until its next report.
-  const copyNode = draft.state.table('node').get(volume.status.migration!.node)
-  const isClusterJustRestored = copyNode?.awaitsReport
-  if (target && isClusterJustRestored) keepAfterRestore(draft, volume, target)
-  else if (target) markDeleting(draft, target)
+  if (target) markDeleting(draft, target)
 
   touchNodes(draft, volume)
   return withStatus(withoutCopyAttachment(volume), { migration: undefined })
-}
-
-/**
- * Turns a migration's temporary volume into a regular one after a cluster restore. If the migration
- * finished after the restored backup was made, that volume has the only copy of the data.
- */
-function keepAfterRestore(draft: Draft, volume: Volume, target: Volume): void {
-  putVolume(draft, withStatus(target, { temporaryFor: undefined }))
-  const message = `the cluster was restored to a time during its migration; volume "${target.meta.name}" is kept, because it may have the current data`
-  draft.event('Warning', 'MigrationCopyKept', volumeSubject(volume), message)
 }
 
 /**

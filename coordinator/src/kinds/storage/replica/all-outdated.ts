@@ -4,18 +4,13 @@
  * them Outdated, and DRBD promotes none.
  */
 import { isDiskful, isLinked, type Replica, type Volume } from '@keelson/shared/model'
-import { createDraft, type Draft, type StateView } from '../../../state/index.ts'
-import type { CommandOf, Decision } from '../../common/command.ts'
+import type { Draft, StateView } from '../../../state/index.ts'
 import { hasCondition, withCondition, withoutConditions } from './conditions.ts'
 import { isFresh } from './epochs.ts'
 import { dataReplicas } from './preconditions.ts'
-import { withWriterFound, withWritesInDoubt } from './unrecorded-writers.ts'
 
 /** Prefix of a condition type, followed by the node that marks the data UpToDate. */
 const ALL_OUTDATED = 'AllOutdated.'
-
-/** Prefix of a condition type, followed by a node that has not been UpToDate since a restore. */
-const UNCONFIRMED_REPLICA = 'UnconfirmedReplica.'
 
 /**
  * Whether the replica has a part in the order to clear Outdated data. One data replica marks the
@@ -52,62 +47,6 @@ export function updateRecoveryOrder(draft: Draft, volume: Volume): Volume {
   return updated
 }
 
-/**
- * After a cluster restore, puts the writes in doubt, because the backup knows no later grant.
- *
- * Also marks the node's data replica as unconfirmed, and drops any restored
- * instruction to mark Outdated data UpToDate. The newest data may be on a replica that was added
- * after the backup, and then the Outdated state of the recorded ones is all that keeps them from
- * use.
- */
-export function decideMarkReplicaUnconfirmed(
-  state: StateView,
-  { node, stamp, volume: name }: CommandOf<'MarkReplicaUnconfirmed'>,
-): Decision {
-  const draft = createDraft(state, stamp)
-  const restored = state.volumes.get(name)
-  if (!restored) return draft.decision({ name })
-
-  let volume = withWritesInDoubt(
-    state,
-    withoutConditions(restored, isRecoveryOrder),
-    node,
-    stamp.now,
-  )
-
-  const replica = dataReplicas(volume).find((candidate) => candidate.node === node)
-
-  // Without DRBD, a replica never reports the UpToDate state that removes the mark.
-  const usesDrbd = replica?.drbdNodeId !== undefined
-  if (usesDrbd) {
-    const remedy = `if all replicas stay Outdated, restore a later backup, or accept their data: keelson volume attach ${name} --node ${node} --force`
-    const message = `the replica on ${node} has not been UpToDate since the cluster restore; ${remedy}`
-    const mark = { type: UNCONFIRMED_REPLICA + node, reason: 'Restored', message }
-    volume = withCondition(volume, mark, stamp.now)
-  }
-
-  if (volume !== restored) draft.put('volume', name, volume)
-  return draft.decision({ name })
-}
-
-/** Ends the doubts of a restore that a report settles, and those about replicas that have left. */
-export function confirmReportedReplica(volume: Volume, reported: Replica): Volume {
-  const isUpToDate = reported.replication?.disk === 'UpToDate'
-  const stillUnconfirmed = dataReplicas(volume)
-    .filter(({ node }) => node !== reported.node || !isUpToDate)
-    .map(({ node }) => UNCONFIRMED_REPLICA + node)
-
-  return withoutConditions(
-    withWriterFound(volume, reported),
-    (type) => type.startsWith(UNCONFIRMED_REPLICA) && !stillUnconfirmed.includes(type),
-  )
-}
-
-/** Removes the marks of all replicas, because an administrator has accepted their data. */
-export function confirmAllReplicas(volume: Volume): Volume {
-  return withoutConditions(volume, (type) => type.startsWith(UNCONFIRMED_REPLICA))
-}
-
 /** Whether all data replicas are Outdated, although no node can have newer data than theirs. */
 function isNewestDataOutdated(state: StateView, volume: Volume): boolean {
   const replicas = dataReplicas(volume)
@@ -116,14 +55,9 @@ function isNewestDataOutdated(state: StateView, volume: Volume): boolean {
   if (replicas.length < 2) return false
 
   // Every acknowledged write is on some data replica, and a resync copies the newest data. Replicas
-  // that are all in sync therefore have every write, unless a restore has hidden another replica.
-  const isConfirmed = ({ node }: Replica): boolean =>
-    !state.table('node').get(node)?.awaitsReport &&
-    !hasCondition(volume, UNCONFIRMED_REPLICA + node)
-
+  // that are all in sync therefore have every write.
   return replicas.every(
-    (replica) =>
-      isOutdatedAndInSync(replica, replicas) && isFresh(state, replica) && isConfirmed(replica),
+    (replica) => isOutdatedAndInSync(replica, replicas) && isFresh(state, replica),
   )
 }
 

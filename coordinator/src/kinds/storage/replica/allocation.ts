@@ -6,7 +6,13 @@ import { KeelsonError } from '@keelson/shared/errors'
 import type { Replica, Snapshot, VolumeSpec } from '@keelson/shared/model'
 import { formatSize, hasSnapshotCopy, isDiskful } from '@keelson/shared/model'
 import { provisionableBytes } from '../../../placement/index.ts'
-import { type NodeIndex, poolId, type StateView } from '../../../state/index.ts'
+import {
+  type NodeIndex,
+  type NodeRecord,
+  poolId,
+  type ReadonlyTable,
+  type StateView,
+} from '../../../state/index.ts'
 
 /** A pool of a node. */
 export interface PoolLocation {
@@ -22,17 +28,19 @@ const FIRST_PORT = 7000
 /** Looks up the DRBD numbers in use. */
 export interface UsedDrbdNumbers {
   readonly nodeIndex: Pick<NodeIndex, 'minorsOn' | 'portsOn'>
+  readonly nodes: Pick<ReadonlyTable<NodeRecord>, 'get'>
 }
 
 /** The DRBD minors and ports in use, including those of replicas that are not stored yet. */
 export function usedNumbersIncluding(
-  { nodeIndex }: StateView,
+  { nodeIndex, nodes }: StateView,
   planned: readonly Replica[],
 ): UsedDrbdNumbers {
   const plannedNumbersOn = (node: string, field: 'drbdMinor' | 'drbdPort') =>
     planned.flatMap((replica) => (replica.node === node ? (replica[field] ?? []) : []))
 
   return {
+    nodes,
     nodeIndex: {
       minorsOn: (node) =>
         new Set([...nodeIndex.minorsOn(node), ...plannedNumbersOn(node, 'drbdMinor')]),
@@ -77,6 +85,7 @@ export function newReplica(
   drbdNodeId?: number,
 ): Replica {
   const { node, pool } = place
+  const lowestMinor = state.nodes.get(node)?.lowestDrbdMinor ?? FIRST_MINOR
   return {
     node,
     pool,
@@ -89,7 +98,7 @@ export function newReplica(
     message: '',
     ...(drbdNodeId !== undefined && {
       drbdNodeId,
-      drbdMinor: firstFree(state.nodeIndex.minorsOn(node), FIRST_MINOR),
+      drbdMinor: firstFree(state.nodeIndex.minorsOn(node), lowestMinor),
       drbdPort: firstFree(state.nodeIndex.portsOn(node), FIRST_PORT),
     }),
   }

@@ -14,7 +14,6 @@ import {
 import { isOnline } from '../../common/lookup.ts'
 import { hasComparedWith, seesUpToDate } from './connections.ts'
 import { isFresh, isReporting } from './epochs.ts'
-import { wasRemovedAfterBackup } from './former-peers.ts'
 import { describeUnsentWrites } from './out-of-sync.ts'
 import { dataReplicas } from './preconditions.ts'
 import { findReplica } from './status.ts'
@@ -131,7 +130,7 @@ export function hasUsableData(volume: Volume, { node, replication }: Replica): b
 }
 
 function isGivenUp(volume: Volume, node: string): boolean {
-  return node === volume.status.discardingNode || wasRemovedAfterBackup(volume, node)
+  return node === volume.status.discardingNode
 }
 
 /** The data replicas that `witness` reports as UpToDate, with its own. */

@@ -13,8 +13,6 @@ export function isReporting(state: StateView, { node, phase }: Replica): boolean
 
 /** Whether the replica's node is online, and has reported in its latest epoch. */
 export function isFresh(state: StateView, replica: Replica): boolean {
-  // After a cluster restore, the report on record is as old as the backup.
-  if (state.table('node').get(replica.node)?.awaitsReport) return false
   return isReporting(state, replica) && (replica.reportedEpoch ?? 0) === (replica.epoch ?? 0)
 }
 
@@ -29,11 +27,6 @@ export function hasApplied(state: StateView, replica: Replica): boolean {
 export function withNewEpoch(state: StateView, volume: Volume, onlyNode?: string): Volume {
   const replicas = volume.status.replicas.map((replica): Replica => {
     if (replica.phase === 'Deleting' || replica.node !== (onlyNode ?? replica.node)) return replica
-
-    // After a restore, the node's first report is compared with the epoch in the backup.
-    if (onlyNode === undefined && state.table('node').get(replica.node)?.awaitsReport) {
-      return replica
-    }
 
     // Use the next generation of the node's desired state as the epoch. No old report can carry
     // that number, not even a report on an earlier replica on the same node.

@@ -33,10 +33,8 @@ import { findNode } from '../../common/lookup.ts'
 import { notPlaceable } from '../../common/refuse.ts'
 import type { PoolLocation } from './allocation.ts'
 import { isEncryptedAtRest } from './encryption.ts'
-import { dataReplicas } from './preconditions.ts'
 import { findReplica, withStatus } from './status.ts'
 import { isUsedOn } from './unreachable-node.ts'
-import { isUnrecordedWriter } from './unrecorded-writers.ts'
 
 /** A request to move a replica. */
 export type MoveRequest = Omit<CommandOf<'MoveReplica'>, 'type'> & {
@@ -254,13 +252,6 @@ function whyMayHoldUnrecordedCopy(
   volume: Volume,
   node: string,
 ): string | undefined {
-  // A pool lists such a copy only after its node has received the restored desired state. Before
-  // that, only the node's first report, which is kept as its protected data, can show the copy.
-  const { awaitsReport, protectedData = [] } = state.table('node').get(node) ?? {}
-  if (awaitsReport) return `${node} has not reported since the restore`
-
-  if (isUnrecordedWriter(volume, node)) return `${node} may have a copy with newer writes`
-
   // `foreignFiles` lists a pool's unrecorded contents. A volume appears as "volume NAME (UID)".
   const isCopy = (entry: string): boolean =>
     entry.startsWith('volume ') && entry.endsWith(`(${contentUidOf(volume)})`)
@@ -269,15 +260,7 @@ function whyMayHoldUnrecordedCopy(
     state.pools.get(id)?.status.foreignFiles?.some(isCopy),
   )
 
-  if (pool) return `pool ${pool} has a foreign copy of it; save or delete that copy first`
-
-  const isRecorded = dataReplicas(volume).some((replica) => replica.node === node)
-  const isBeingRemoved = findReplica(volume, node)?.phase === 'Deleting'
-  if (isRecorded || isBeingRemoved || !protectedData.includes(contentUidOf(volume))) {
-    return undefined
-  }
-
-  return `${node} may have a copy that is newer than the restored backup`
+  return pool && `pool ${pool} has a foreign copy of it; save or delete that copy first`
 }
 
 /**

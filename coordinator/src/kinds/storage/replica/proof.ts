@@ -7,10 +7,8 @@ import { isLimitedToTwoNodes, type StateView, stayingReplicas } from '../../../s
 import { isOnline } from '../../common/lookup.ts'
 import { isConnected } from './connections.ts'
 import { hasUsableData, nodesNewerThan, replicasWithAllWrites } from './current-replicas.ts'
-import { wasRemovedAfterBackup } from './former-peers.ts'
 import { findSoleCopy } from './sole-copies.ts'
 import { findReplica } from './status.ts'
-import { whyUnreported } from './unrecorded-writers.ts'
 import { activeWriters } from './writers.ts'
 
 /** Why a volume has to wait, and what an administrator can do about it. */
@@ -21,8 +19,7 @@ export interface Obstacle {
 
 /** Why none of the volume's online replicas with data is known to be current, if that is so. */
 export function whyNoneCurrent(state: StateView, volume: Volume): Obstacle | undefined {
-  const unreported = whyUnreported(state, volume)
-  if (unreported || replicasWithAllWrites(state, volume).length > 0) return unreported
+  if (replicasWithAllWrites(state, volume).length > 0) return undefined
 
   const candidates = stayingReplicas(state, volume).filter(
     ({ node, replication }) =>
@@ -53,13 +50,6 @@ export function whyNotCurrent(
 
   const isSoleCopy = findSoleCopy(volume, newer) !== undefined
   const problem = `${newer} may have writes that ${replica.node} lacks${isSoleCopy ? ', because it is the sole copy' : ''}`
-
-  // A removed replica that a cluster restore brought back is kept disconnected.
-  if (wasRemovedAfterBackup(volume, replica.node)) {
-    const command = `keelson volume resolve ${name} --discard ${replica.node}`
-    const remedy = `${replica.node} was removed after the restored backup; to discard its data: ${command}`
-    return { problem, remedy }
-  }
 
   if (isOnline(state, newer) && volume.status.retiredNodes?.includes(newer)) {
     return { problem, remedy: `wait until the removal from ${newer} has finished` }

@@ -18,7 +18,6 @@ import { hasApplied, isFresh } from './epochs.ts'
 import { retiredReplicas } from './retirement.ts'
 import { canEnforceCopies, soleCopyOn } from './sole-copies.ts'
 import { findReplica, unlessEmpty, withStatus } from './status.ts'
-import { whyUnreported } from './unrecorded-writers.ts'
 import { activeWriters } from './writers.ts'
 
 /** Evidence that several disks have every write. */
@@ -38,10 +37,8 @@ export function recordRedundancy(state: StateView, original: Volume, now: number
   const proof = proveRedundancy(state, volume)
   if (!proof) return volume
 
-  // A held source may rejoin without the writes that the entries stand for. After a restore, it
-  // may have done so already.
-  const isUnreported = volume.status.move && whyUnreported(state, volume)
-  const isHeld = Boolean(heldSource(volume) ?? isUnreported)
+  // A held source may rejoin without the writes that the entries stand for.
+  const isHeld = heldSource(volume) !== undefined
   if (!isHeld && proof.diskCount >= wanted && willStayRedundant(state, volume, proof)) {
     const settled = withStatus(volume, { retiredNodes: undefined, soleCopies: undefined })
     return withCopies(settled, wanted)

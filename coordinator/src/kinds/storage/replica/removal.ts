@@ -30,8 +30,7 @@ import { dataReplicas, describeReplicaPhases, hasSynced } from './preconditions.
 import { whyNotCurrent } from './proof.ts'
 import { findSoleCopy } from './sole-copies.ts'
 import { isTransferred } from './transfer.ts'
-import { connectedPeerOf, isConfirmedOff, isUsedOn } from './unreachable-node.ts'
-import { whyUnreported, wouldHoldDeletion } from './unrecorded-writers.ts'
+import { connectedPeerOf, isUsedOn } from './unreachable-node.ts'
 import { touchNodes, withoutAttachment, withReplicasDeleting } from './volume-record.ts'
 import { activeWriters, mayStillWrite } from './writers.ts'
 
@@ -109,8 +108,6 @@ function whyDataReplicaNeeded(
   if (hasNoWritesOfItsOwn(state, volume, replica)) return undefined
 
   return (
-    whyUnreported(state, volume) ??
-    whyPrimaryWouldHang(state, volume, replica) ??
     whySoleCopy(state, volume, replica) ??
     whyAhead(state, volume, replica, others) ??
     (isNew && !hasSynced(replica)
@@ -267,27 +264,6 @@ function canStartFromSnapshot(
       isOnline(state, replica.node) &&
       (awaitsImage || (snapshot && hasSnapshotCopy(snapshot, replica))),
   )
-}
-
-/**
- * Why removing a replica that may still be primary would hang its guest; undefined if it would not.
- *
- * A primary that was replaced after it lost quorum is demoted only by the deletion of its replica.
- * After a cluster restore, deletions wait for an administrator's confirmation. Until then, the
- * guest could neither write nor exit.
- */
-function whyPrimaryWouldHang(
-  state: StateView,
-  volume: Volume,
-  { node, replication }: Replica,
-): RemovalObstacle | undefined {
-  const mayBePrimary = replication?.role === 'Primary' && !isConfirmedOff(state, volume, node)
-  if (!mayBePrimary || !wouldHoldDeletion(state, volume, node)) return undefined
-
-  return {
-    problem: 'it was in use there, and deletions are held since the restore',
-    remedy: `if ${node} is powered off: keelson node confirm-off ${node}`,
-  }
 }
 
 function isHealthy(state: StateView, { status }: Volume, { node, phase }: Replica): boolean {

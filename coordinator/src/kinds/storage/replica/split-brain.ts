@@ -17,7 +17,6 @@ import type { CommandOf, Decision } from '../../common/command.ts'
 import { findVolume } from '../../common/lookup.ts'
 import { refuseVolume, refuseVolumeInUse } from '../../common/refuse.ts'
 import { isConnected, isQuorate, outOfSyncBytes } from './connections.ts'
-import { isFormerPeer } from './former-peers.ts'
 import { dataReplicas } from './preconditions.ts'
 import { acceptAsCurrent, findSoleCopy, withUnknownWriter } from './sole-copies.ts'
 import { withStatus } from './status.ts'
@@ -87,9 +86,6 @@ function findWinner(volume: Volume, survivors: readonly Replica[]): Replica {
 /** Whether `replica` is on the other side of a split brain from `victim`. */
 function isSplitFrom(volume: Volume, replica: Replica, victim: Replica): boolean {
   if (haveStoppedConnecting(replica, victim)) return true
-
-  // A removed replica that a cluster restore brought back is kept disconnected on purpose.
-  if (isFormerPeer(volume, replica.node, victim.node)) return true
 
   // Nodes briefly leave StandAlone whenever they retry. So once a split brain is recorded, any
   // disconnected peer counts.

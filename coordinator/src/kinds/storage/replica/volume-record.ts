@@ -28,10 +28,8 @@ import { refuseStillDeleting, requireFound } from '../../common/lookup.ts'
 import { updateRecoveryOrder } from './all-outdated.ts'
 import { announceSafetyChanges } from './announce.ts'
 import { withoutConditions } from './conditions.ts'
-import { pruneFormerPeers } from './former-peers.ts'
 import { applySafetyRule } from './safety-rule.ts'
-import { findReplica, withStatus } from './status.ts'
-import { wouldHoldDeletion } from './unrecorded-writers.ts'
+import { withStatus } from './status.ts'
 import { WRITABLE, whyNotWritable } from './write-waits.ts'
 import { afterReboot } from './writer-stages.ts'
 
@@ -149,7 +147,7 @@ export const HEALED = 'Healed'
  * copies and retired replicas, its phase, and which conditions still apply.
  */
 export function putVolume(draft: Draft, updated: Volume): void {
-  const settled = pruneFormerPeers(withLastAttachmentKept(updated))
+  const settled = withLastAttachmentKept(updated)
   const { name } = settled.meta
   if (!draft.state.volumes.has(name)) checkNewVolumeName(name)
 
@@ -209,30 +207,9 @@ function withLastAttachmentKept(volume: Volume): Volume {
 export function recordReboot(draft: Draft, node: string): void {
   for (const name of draft.state.nodeIndex.volumesOn(node)) {
     const volume = draft.get('volume', name)!
-    let next = afterReboot(draft.state, volume, node)
-
-    next = forgetRemovedPrimary(draft.state, next, node)
-
+    const next = afterReboot(draft.state, volume, node)
     if (next !== volume) putVolume(draft, next)
   }
-}
-
-/**
- * Forgets the last DRBD state of a removed replica on a node that has rebooted, if its deletion is
- * held. The node no longer reports on that replica, which would otherwise count as Primary until an
- * administrator confirms the deletion.
- */
-function forgetRemovedPrimary(state: StateView, volume: Volume, node: string): Volume {
-  const removed = findReplica(volume, node)
-  if (removed?.phase !== 'Deleting' || removed.replication?.role !== 'Primary') return volume
-
-  // The first report after a restore shows the role, and may reveal a newer replica on the node.
-  const awaitsReport = state.table('node').get(node)?.awaitsReport
-  if (awaitsReport || !wouldHoldDeletion(state, volume, node)) return volume
-
-  const { replication: _, ...rebooted } = removed
-  const replicas = volume.status.replicas.map((other) => (other === removed ? rebooted : other))
-  return withStatus(volume, { replicas })
 }
 
 /** Fills in the storage class's replica count and pool. Raises NOT_FOUND for an unknown class. */

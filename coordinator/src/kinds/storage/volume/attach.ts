@@ -12,7 +12,6 @@ import { findNode, findVolume, isOnline, refuseStillDeleting } from '../../commo
 import { refuseVolume, refuseVolumeInUse } from '../../common/refuse.ts'
 import { showsAllWrites } from '../replica/current-replicas.ts'
 import { findReplica, withStatus } from '../replica/status.ts'
-import { requireKnownWriters } from '../replica/unrecorded-writers.ts'
 import { putVolume, requireAvailable, volumeSubject } from '../replica/volume-record.ts'
 import { findWriter } from '../replica/writers.ts'
 import { awaitsCurrentReplica, requireDualPrimarySafe, withUsableReplica } from './attach-checks.ts'
@@ -21,7 +20,7 @@ import {
   refuseUnreachableWriter,
   requireUnused,
 } from './exclusive-access.ts'
-import { withForcedWriter, withoutRestoreDoubts } from './forced-attach.ts'
+import { withForcedWriter } from './forced-attach.ts'
 import { writerElsewhere } from './writers.ts'
 
 /**
@@ -113,11 +112,9 @@ function grantAttachment(draft: Draft, volume: Volume, command: CommandOf<'Attac
   const others = attachments.filter((attachment) => attachment.node !== node)
   const isDualPrimary = sharedMs > 0 && others.length > 0
   if (isDualPrimary) requireDualPrimarySafe(state, volume, others, node)
-  if (!isDualPrimary && !force) requireKnownWriters(state, volume, node)
   if (!isDualPrimary) requireUnused(state, volume, command)
 
-  const accepted = force ? withoutRestoreDoubts(volume) : volume
-  const usable = withUsableReplica(state, accepted, { force: force && !isDualPrimary, node })
+  const usable = withUsableReplica(state, volume, { force: force && !isDualPrimary, node })
   const isForced = force && !isDualPrimary && needsForce(state, usable, node)
   const next = isForced ? withForcedWriter(state, usable, node, stamp.now) : usable
 

@@ -11,7 +11,6 @@ import { refuseVolumeInUse } from '../../common/refuse.ts'
 import { replicasWithAllWrites } from '../replica/current-replicas.ts'
 import { findReplica } from '../replica/status.ts'
 import { connectedPeerOf, isConfirmedOff } from '../replica/unreachable-node.ts'
-import { wouldHoldDeletion } from '../replica/unrecorded-writers.ts'
 import { findWriter, isOutvoted, isReplaced } from '../replica/writers.ts'
 
 /**
@@ -30,7 +29,7 @@ export function requireUnused(
     if (writer === node || isReplaced(volume, writer)) continue
 
     const isAttached = attachments.some((attachment) => attachment.node === writer)
-    if (isOnline(state, writer)) refuseUsed(state, volume, writer, isAttached)
+    if (isOnline(state, writer)) refuseUsed(volume, writer, isAttached)
 
     if (force || writer === discardingNode) continue
 
@@ -41,7 +40,7 @@ export function requireUnused(
 }
 
 /** Raises FAILED_PRECONDITION because the node `writer` is attached, or is still detaching. */
-function refuseUsed(state: StateView, volume: Volume, writer: string, isAttached: boolean): never {
+function refuseUsed(volume: Volume, writer: string, isAttached: boolean): never {
   if (isAttached) {
     refuseVolumeInUse(
       volume,
@@ -50,17 +49,7 @@ function refuseUsed(state: StateView, volume: Volume, writer: string, isAttached
     )
   }
 
-  // Only the deletion demotes a removed replica, so waiting for the detach would not help.
-  const replica = findReplica(volume, writer)
-  if (replica?.phase === 'Deleting' && wouldHoldDeletion(state, volume, writer)) {
-    refuseVolumeInUse(
-      volume,
-      `may still be primary on ${writer}, where deletions are held since the restore`,
-      `if its data there is not needed: keelson cluster deletions confirm volume/${volume.meta.name} --node ${writer}`,
-    )
-  }
-
-  const detail = replica?.message
+  const detail = findReplica(volume, writer)?.message
   return refuseVolumeInUse(
     volume,
     `is still primary on ${writer}, being detached${detail ? `: ${detail}` : ''}`,

@@ -2,19 +2,12 @@
 
 import { isDiskful, type PossibleWriter, type Volume } from '@keelson/shared/model'
 import { type StateView, wantedCopies } from '../../../state/index.ts'
-import { confirmAllReplicas } from '../replica/all-outdated.ts'
 import { isConnected } from '../replica/connections.ts'
 import { inSyncWith, nodesNewerThan } from '../replica/current-replicas.ts'
 import { dataReplicas } from '../replica/preconditions.ts'
 import { acceptAsCurrent, findSoleCopy } from '../replica/sole-copies.ts'
 import { findReplica, withStatus } from '../replica/status.ts'
-import { withoutUnrecordedWriter } from '../replica/unrecorded-writers.ts'
 import { isOutvoted } from '../replica/writers.ts'
-
-/** Dismisses the doubts that a cluster restore has raised about writers and replicas. */
-export function withoutRestoreDoubts(volume: Volume): Volume {
-  return confirmAllReplicas(withoutUnrecordedWriter(volume))
-}
 
 /** Makes the node's replica the sole copy and its only writer, without waiting for any proof. */
 export function withForcedWriter(

@@ -13,9 +13,7 @@ import { failOperations } from '../../../operations/index.ts'
 import type { Draft } from '../../../state/index.ts'
 import { isImageCopy, removeImageCacheEntry } from '../image-copy/index.ts'
 import { replicaAdd } from '../replica/add.ts'
-import { confirmReportedReplica } from '../replica/all-outdated.ts'
 import { firstFree } from '../replica/allocation.ts'
-import { readmitEmptyReplica } from '../replica/former-peers.ts'
 import { volumeMove } from '../replica/move.ts'
 import { updateOutOfSyncCondition } from '../replica/out-of-sync.ts'
 import { applyReportToVolume, replicaWithReport } from '../replica/report.ts'
@@ -108,8 +106,6 @@ function withVolumeStatusFromReport(
   report: ObservedReplica,
 ): Volume {
   let updated = applyReportToVolume(draft, volume, replica, report)
-  updated = readmitEmptyReplica(draft, updated, replica)
-  updated = confirmReportedReplica(updated, replica)
   updated = updateSplitBrainCondition(draft, updated, replica)
   updated = withVerifyResult(updated, replica.node, report)
   return advanceVolumeOperation(draft, volumeVerify, updated)

@@ -7,7 +7,7 @@
  * One transaction then switches the disks, deletes the volume that is left over and starts the VM.
  * Until then, a failure or cancellation leaves the VM's disks as they were.
  */
-import { contentUidOf, type Operation, subjectName, type Volume } from '@keelson/shared/model'
+import { type Operation, subjectName, type Volume } from '@keelson/shared/model'
 import {
   type Claim,
   type NodeLoss,
@@ -22,7 +22,6 @@ import {
   type BootChange,
   createDraft,
   type Draft,
-  type OperationRecord,
   type Reinstall,
   type StateView,
   type VmRecord,
@@ -231,23 +230,12 @@ function isReleased(state: StateView, vm: VmRecord): boolean {
  * the disks are not released in time, or the VM could not start with the new disk. Returns
  * undefined if the operation can continue.
  */
-function failWhileStopping(
-  draft: Draft,
-  vm: VmRecord,
-  operation: OperationRecord,
-): StepResult<VmRecord> {
+function failWhileStopping(draft: Draft, vm: VmRecord): StepResult<VmRecord> {
   const { stamp, state } = draft
   const obstacle = findObstacle(state, vm)
   if (obstacle) return abortBootChange(draft, vm, obstacle)
 
-  if (operation.isRestored && searchNewVolume(state, vm) === 'Missing') {
-    return abortBootChange(draft, vm, 'no node had the new volume after the cluster restore')
-  }
-
   if (!isReleased(state, vm)) {
-    // After a restore of the cluster state, the elapsed time does not show that the guest is stuck.
-    if (operation.isRestored) return undefined
-
     const change = vm.bootChange!
     const hasTimedOut = stamp.now > change.halted!.at + graceMs(change) + NODE_TIMEOUT_MS
     return hasTimedOut ? abortBootChange(draft, vm, "the VM's disks are still in use") : undefined
@@ -259,31 +247,11 @@ function failWhileStopping(
 }
 
 /** Switches the disks and resumes the VM. Returns undefined while the disks are still in use. */
-function finish(draft: Draft, vm: VmRecord, operation: OperationRecord): StepResult<VmRecord> {
+function finish(draft: Draft, vm: VmRecord): StepResult<VmRecord> {
   if (!isReleased(draft.state, vm)) return undefined
-
-  // The new volume may have been deleted since the restored backup.
-  if (operation.isRestored && searchNewVolume(draft.state, vm) !== 'Found') return undefined
 
   const { message, power } = switchDisks(draft, vm)
   return endInterruption(draft, vm.meta.name, power, message)
-}
-
-/** Looks for the new volume's data in the nodes' first reports after a cluster restore. */
-function searchNewVolume(state: StateView, vm: VmRecord): 'Awaited' | 'Found' | 'Missing' {
-  const { goal } = vm.bootChange!
-
-  // Leaving rescue mode creates no volume, so there is nothing to wait for.
-  if (goal.type === 'Unrescue') return 'Found'
-
-  const volume = findByIdentity(state, goal.volume)
-  if (!volume) return 'Missing'
-
-  // `protectedData` lists the data that a node may still have, according to its first report.
-  const nodes = dataReplicas(volume).map(({ node }) => state.table('node').get(node))
-  if (nodes.some((node) => node?.protectedData?.includes(contentUidOf(volume)))) return 'Found'
-
-  return nodes.some((node) => node?.awaitsReport) ? 'Awaited' : 'Missing'
 }
 
 function cancel(draft: Draft, vm: VmRecord): StepResult<VmRecord> {
@@ -314,20 +282,10 @@ function abortBootChange(draft: Draft, vm: VmRecord, problem: string): readonly 
     : [unchanged, message]
 }
 
-/** Deletes the new volume if the VM cannot have used it, and describes the outcome. */
-function cleanUpNewVolume(draft: Draft, { bootChange, meta }: VmRecord): string {
+/** Deletes the new volume, and describes the outcome. */
+function cleanUpNewVolume(draft: Draft, { bootChange }: VmRecord): string {
   const { goal } = bootChange!
   if (goal.type === 'Unrescue' || !findByIdentity(draft.state, goal.volume)) return UNCHANGED
-
-  // If the cluster state was restored from a backup, the reinstall may have finished after that
-  // backup was taken. The new volume would then hold the guest's current data.
-  const reinstall: OperationRecord | undefined = draft.state.runningOperation(
-    'VirtualMachineReinstall',
-    `vm/${meta.name}`,
-  )
-  if (reinstall?.isRestored) {
-    return `volume ${goal.volume.name} is kept, because the VM may have used it since the backup`
-  }
 
   discardVolume(draft, goal.volume.name)
   return UNCHANGED

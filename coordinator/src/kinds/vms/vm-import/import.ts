@@ -41,9 +41,7 @@ export function decideImportVm(
 
   const existing: VmRecord | undefined = state.virtualMachines.get(name)
 
-  // An import that a restore of the cluster state has interrupted cannot be resumed.
-  const isResumable = existing?.diskImport && !existing.diskImport.isInterrupted
-  if (!isResumable) requireUnusedName('VM', existing, stamp)
+  if (!existing?.diskImport) requireUnusedName('VM', existing, stamp)
 
   // If the VM already exists, the create decision only checks that the request matches it.
   const draft = createDraft(state, stamp)

@@ -25,7 +25,7 @@ export function importingVms(state: StateView): readonly ImportingVm[] {
 /** The import that a client's session belongs to. ABORTED if another client has taken it over. */
 export function findImport(state: StateView, name: string, session: string): ImportingVm {
   const vm = findVm(state, name)
-  if (!isImporting(vm) || vm.diskImport.isInterrupted) {
+  if (!isImporting(vm)) {
     refusePrecondition(
       `VM "${name}" is not being imported`,
       'keelson operation list shows how its import has ended',

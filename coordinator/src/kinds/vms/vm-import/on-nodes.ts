@@ -6,8 +6,8 @@ import { importingVms, isImporting, withImport } from './lookup.ts'
 export const onNodes: DirectOnNodes<'volumeImport'> = {
   item: 'volumeImport',
   assignedTo: (state, node) =>
-    importingVms(state).flatMap(({ diskImport: { disks, isInterrupted, stage } }) => {
-      if (stage === 'Preparing' || isInterrupted) return []
+    importingVms(state).flatMap(({ diskImport: { disks, stage } }) => {
+      if (stage === 'Preparing') return []
 
       const isLeaving = stage === 'Closing'
       return disks

@@ -102,14 +102,9 @@ function onNodeLost(draft: Draft, vm: ImportingVm, loss: NodeLoss): Reaction<Imp
   return { action: 'fail', record: vm, message: loss.message }
 }
 
-/**
- * Fails the import if the cluster state was restored from a backup meanwhile, or if a target volume
- * or its written replica is gone. Returns undefined if the import can continue.
- */
+/** Fails the import if a target volume or its written replica is gone. */
 function failOnLoss(draft: Draft, vm: ImportingVm): StepResult<ImportingVm> {
-  const failure = vm.diskImport.isInterrupted
-    ? 'the cluster state was restored while it was running; unless it had completed, delete the VM and import it again'
-    : vm.diskImport.disks.map((disk) => whyDiskIsLost(draft, disk)).find(Boolean)
+  const failure = vm.diskImport.disks.map((disk) => whyDiskIsLost(draft, disk)).find(Boolean)
   if (!failure) return undefined
 
   abandon(draft, vm)
@@ -129,14 +124,9 @@ function whyDiskIsLost(
   return `volume "${name}" lost its replica on ${node}`
 }
 
-/**
- * Cleans up a failed or cancelled import by deleting its VM. If the cluster state was restored from
- * a backup (`isInterrupted`), the VM is kept: the import may have completed after that backup, and
- * the VM may be in use.
- */
+/** Cleans up a failed or cancelled import by deleting its VM. */
 function abandon(draft: Draft, vm: ImportingVm): StepResult<ImportingVm> {
-  if (vm.diskImport.isInterrupted) clearImportState(draft, vm)
-  else discardImportedVm(draft, vm)
+  discardImportedVm(draft, vm)
 
   // The step is done. Returning the same record keeps the caller from storing the VM again.
   return [vm]

@@ -8,6 +8,7 @@
  *
  * The VM cannot be changed or started meanwhile, so no guest sees a mix of old and new disks.
  */
+import type { Operation } from '@keelson/shared/model'
 import { subjectName, type VirtualMachine } from '@keelson/shared/model'
 import {
   type Claim,
@@ -17,12 +18,7 @@ import {
   type Wait,
   waitsOfChild,
 } from '../../../operations/index.ts'
-import {
-  createDraft,
-  type Draft,
-  type OperationRecord,
-  type StateView,
-} from '../../../state/index.ts'
+import { createDraft, type Draft, type StateView } from '../../../state/index.ts'
 import { targetClaim } from '../../backups/backup/lookup.ts'
 import { refusalOf } from '../../common/refuse.ts'
 import {
@@ -30,7 +26,6 @@ import {
   failOnLostDisk,
   finishRollback,
   isReleased,
-  RESTORED_STATE,
   rollDisksBack,
   STOP_TIMEOUT_MS,
 } from './rollback.ts'
@@ -60,7 +55,11 @@ export const vmRollback: OperationType<VirtualMachine, Stage> = {
       Restoring: rollDisksBack,
       Cancelled: (draft, vm) => endRollback(draft, vm, ''),
     },
-    Saving: { Failed: failWhileSaving, Overwriting: overwriteDisks, Cancelled: cancelSaving },
+    Saving: {
+      Failed: failWhileSaving,
+      Overwriting: overwriteDisks,
+      Cancelled: (draft, vm) => cancelSaving(draft, vm),
+    },
     Overwriting: {
       Failed: failWhileOverwriting,
       Succeeded: finishOverwriting,
@@ -156,18 +155,15 @@ function waitingFor(state: StateView, vm: VirtualMachine): readonly Wait[] {
 }
 
 /**
- * Fails a rollback that has not changed any disk yet: if the cluster state was restored, the VM
- * does not release its disks in time, or a dry run of the next step is refused. Returns undefined
+ * Fails a rollback that has not changed any disk yet: if the VM does not release its disks in time,
+ * or a dry run of the next step is refused. Returns undefined
  * if the rollback can continue.
  */
 function failWhileStopping(
   draft: Draft,
   vm: VirtualMachine,
-  operation: OperationRecord,
+  operation: Operation,
 ): StepResult<VirtualMachine> {
-  // Continuing would discard data that the guest wrote after the cluster state was backed up.
-  if (operation.isRestored) return endRollback(draft, vm, RESTORED_STATE)
-
   const { stamp, state } = draft
   const nextStep = vm.status.rollback!.backup ? saveDisks : rollDisksBack
   const hasTimedOut =

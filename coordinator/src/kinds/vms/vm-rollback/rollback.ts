@@ -38,9 +38,6 @@ import { findVmSnapshot, requireUsable } from '../vm-snapshot/status.ts'
 /** A guest has two minutes to shut down. A node that takes this long is not going to answer. */
 export const STOP_TIMEOUT_MS = 600_000
 
-/** Why a rollback from a restored cluster state fails. */
-export const RESTORED_STATE = 'the cluster state was restored while it ran'
-
 /**
  * Starts to roll a VM back to one of its snapshots, beginning by halting the VM. The outcome lists
  * the volumes that the rollback will detach.

@@ -6,12 +6,7 @@ import {
   type StepResult,
   startOperation,
 } from '../../../operations/index.ts'
-import {
-  createDraft,
-  type Draft,
-  type OperationRecord,
-  type StateView,
-} from '../../../state/index.ts'
+import { createDraft, type Draft, type StateView } from '../../../state/index.ts'
 import { findReadyBackup } from '../../backups/backup/lookup.ts'
 import { matchDisks, startInPlaceRestore } from '../../backups/backup/restore-in-place.ts'
 import { enforceQuotas } from '../../cluster/tenant/quota.ts'
@@ -33,7 +28,6 @@ import {
   endRollback,
   isReleased,
   powerAfterRollback,
-  RESTORED_STATE,
   requireStopped,
   rollDisksBack,
   STOP_TIMEOUT_MS,
@@ -179,35 +173,18 @@ export function overwriteDisks(draft: Draft, vm: VirtualMachine): Result {
  * Checks an in-place backup restore during its first stage, which snapshots the VM's disks.
  * Returns the failure if the operation cannot go on to overwrite the disks, and else undefined.
  */
-export function failWhileSaving(
-  draft: Draft,
-  vm: VirtualMachine,
-  operation: OperationRecord,
-): Result {
-  // The operation came back with a cluster backup. It may have finished long ago, and repeating it
-  // would overwrite what the guest has written since.
-  if (operation.isRestored) return endWithoutStarting(draft, vm, RESTORED_STATE)
-
+export function failWhileSaving(draft: Draft, vm: VirtualMachine): Result {
   // Try the next stage on a scratch draft. It is refused if the snapshot has failed, for example.
   const problem = refusalOf(() => overwriteDisks(createDraft(draft.state, draft.stamp), vm))
   if (problem === undefined) return undefined
-  return cancelSaving(draft, vm, operation, `${problem}; no disk was changed`)
+  return cancelSaving(draft, vm, `${problem}; no disk was changed`)
 }
 
 /**
  * Ends a rollback that is still snapshotting the VM's previous data, and resumes the VM. The
  * snapshot is deleted, because it could be inconsistent if the guest starts before it is complete.
  */
-export function cancelSaving(
-  draft: Draft,
-  vm: VirtualMachine,
-  operation: OperationRecord,
-  message = '',
-): Result {
-  // A restored cluster state is outdated: the disks may already have been overwritten, which leaves
-  // the snapshot as the only copy of the previous data.
-  if (operation.isRestored) return endWithoutStarting(draft, vm, RESTORED_STATE)
-
+export function cancelSaving(draft: Draft, vm: VirtualMachine, message = ''): Result {
   const snapshot = draft.get('vmSnapshot', vm.status.rollback!.snapshot)
   if (snapshot && snapshot.meta.deletionRequestedAt === undefined) {
     markVmSnapshotDeleting(draft, snapshot)
@@ -252,19 +229,10 @@ function whyNotUndoable({ stamp, state }: Draft, vm: VirtualMachine): string | u
  * Checks a rollback in the stage in which a VM backup is written over the disks. Returns undefined
  * if the rollback can continue.
  *
- * Fails it, leaving the VM halted, after a restore of the cluster state, or if writing the backup
- * has failed and still cannot be undone after STOP_TIMEOUT_MS. An operation that kept running would
- * block a manual repair.
+ * Fails it, leaving the VM halted, if writing the backup has failed and still cannot be undone
+ * after STOP_TIMEOUT_MS. An operation that kept running would block a manual repair.
  */
-export function failWhileOverwriting(
-  draft: Draft,
-  vm: VirtualMachine,
-  operation: OperationRecord,
-): Result {
-  // The operation came back with a backup of the cluster state, and may have finished long ago. An
-  // automatic undo would discard what the guest has written since.
-  if (operation.isRestored) return endWithoutStarting(draft, vm, RESTORED_STATE)
-
+export function failWhileOverwriting(draft: Draft, vm: VirtualMachine): Result {
   const { stamp, state } = draft
   const failure = restoreFailure(state, vm)
 

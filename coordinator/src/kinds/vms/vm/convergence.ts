@@ -56,8 +56,7 @@ export const vmCheck: ConvergenceCheck<VmRecord> = {
     if (!isVmDown(state, vm)) {
       // No outage: the remaining problem is a guest that should stop and outlasts its grace period.
       const delayMs = stopSecondsOf(vm) * 1_000 + OUTAGE_DELAY_MS
-      // `recovery`, set by a restore of the cluster state, blocks a start but requests no stop.
-      if (isActiveOnNode(vm) && !vm.recovery) {
+      if (isActiveOnNode(vm)) {
         divergences.push({ ...details, problem: NOT_STOPPED, delayMs })
       }
     } else if (!awaitsDisks(state, vm)) {

@@ -5,12 +5,11 @@
 
 import { KeelsonError } from '@keelson/shared/errors'
 import { sameData, type VirtualMachine } from '@keelson/shared/model'
-import { failOperations, findConflict, requireNoConflict } from '../../../operations/index.ts'
+import { failOperations, requireNoConflict } from '../../../operations/index.ts'
 import {
   createDraft,
   type Draft,
   deletingTenantOf,
-  type OperationRecord,
   type StateView,
   type VmRecord,
 } from '../../../state/index.ts'
@@ -227,19 +226,8 @@ function isRetained(state: StateView, volume: string): boolean {
  * The new volume of the VM's unfinished reinstall or rescue, as a list of at most one name. The VM
  * has not booted from that volume, so a forced deletion of the VM can delete it too.
  */
-function unusedBootVolumes(state: StateView, { bootChange, meta }: VmRecord): string[] {
+function unusedBootVolumes(state: StateView, { bootChange }: VmRecord): string[] {
   if (!bootChange || bootChange.goal.type === 'Unrescue') return []
-
-  // The running reinstall or rescue is the operation that conflicts with a deletion of the VM.
-  const operation: OperationRecord | undefined = findConflict(
-    state,
-    `vm/${meta.name}`,
-    'delete',
-  )?.operation
-
-  // If the operation comes from a restored backup of the cluster state, it may have finished since
-  // that backup. The volume could then hold the guest's data, so it is not listed.
-  if (operation?.isRestored) return []
 
   const { name, uid } = bootChange.goal.volume
   const stillExists = state.volumes.get(name)?.meta.uid === uid

@@ -87,8 +87,6 @@ export function desiredVmSpec(state: StateView, vm: VmRecord, node: string): Ite
     layout: desiredLayout(state, vm),
     isWindows: spec.compute.guestOs === 'Windows' || undefined,
     isHeadless: spec.compute.headless || undefined,
-    // A restore of the cluster state found the guest running with other devices than its spec.
-    keepsDevices: vm.foundGuest && true,
     failover: desiredFailover(state),
   }
 }

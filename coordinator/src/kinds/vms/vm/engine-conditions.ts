@@ -149,7 +149,7 @@ const DISK_UNAVAILABLE = 'DiskUnavailable'
  */
 function diskUnavailableCondition(
   state: StateView,
-  { foundGuest, status }: VmRecord,
+  { status }: VmRecord,
   phase: VirtualMachinePhase,
 ): DerivedCondition | undefined {
   if (!status.engine || !READY_PHASES.has(phase)) return undefined
@@ -163,14 +163,7 @@ function diskUnavailableCondition(
     if (obstacle === undefined) continue
 
     const problem = `volume ${volume} is unavailable: ${obstacle}`
-    if (!foundGuest) {
-      return { type: 'Ready', status: 'False', reason: DISK_UNAVAILABLE, message: problem }
-    }
-
-    // `foundGuest`: after a restore of the cluster state, the guest was found with other devices
-    // than its spec. It may be working on newer disks that no node reports on, hence Unknown.
-    const message = `its guest may use disks that the restored cluster state lacks, and could not start again: ${problem}`
-    return { type: 'Ready', status: 'Unknown', reason: DISK_UNAVAILABLE, message }
+    return { type: 'Ready', status: 'False', reason: DISK_UNAVAILABLE, message: problem }
   }
 
   return undefined

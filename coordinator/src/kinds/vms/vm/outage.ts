@@ -13,7 +13,6 @@ const IS_PLANNED: Readonly<Record<VmHoldKind, boolean>> = {
   PartialRestore: false,
   DiskOperation: true,
   DisksElsewhere: false,
-  Recovery: false,
 }
 
 /**

@@ -674,7 +674,57 @@ export interface ForgetCoordinatorRequest {
 export interface ForgetCoordinatorResponse {
 }
 
-/** A deletion of data that may be newer than the restored cluster state. */
+/** One way in which the nodes differ from the cluster state. */
+export interface StateDifference {
+  /** Such as "volume/data". */
+  subject: string;
+  /** What differs. */
+  found: string;
+  /** What accepting it does. */
+  outcome: string;
+}
+
+/** The differences between the nodes and the cluster state. */
+export interface DifferenceReport {
+  /** Changes with the differences and the missing nodes. */
+  id: string;
+  /** Whether the coordinator gives no orders and refuses changes. */
+  onHold: boolean;
+  /** The nodes that have seen changes which the state lacks. */
+  aheadNodes: string[];
+  /** The nodes that may have, and have not reported. The report takes them to be powered off. */
+  missingNodes: string[];
+  /** In order of their subjects. */
+  differences: StateDifference[];
+}
+
+/** No fields. */
+export interface GetDifferencesRequest {
+}
+
+/** The current differences. */
+export interface GetDifferencesResponse {
+  /** Empty if no node is ahead or missing. */
+  report: DifferenceReport | undefined;
+}
+
+/** Continues from the cluster state as it is. */
+export interface AcceptDifferencesRequest {
+  /** The missing nodes, each confirmed to be powered off. */
+  offNodes: string[];
+  /** The report that was read; empty accepts any. */
+  reportId: string;
+  /** Only validates the request. */
+  dryRun: boolean;
+}
+
+/** The hold has ended. */
+export interface AcceptDifferencesResponse {
+  /** What was accepted. */
+  report: DifferenceReport | undefined;
+}
+
+/** A deletion that 0.5.0 held after a restore. */
 export interface HeldDeletion {
   /** Such as "volume/data". */
   subject: string;
@@ -4291,6 +4341,557 @@ export const ForgetCoordinatorResponse: MessageFns<ForgetCoordinatorResponse> = 
   },
 };
 
+function createBaseStateDifference(): StateDifference {
+  return { subject: "", found: "", outcome: "" };
+}
+
+export const StateDifference: MessageFns<StateDifference> = {
+  encode(message: StateDifference, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.subject !== "") {
+      writer.uint32(10).string(message.subject);
+    }
+    if (message.found !== "") {
+      writer.uint32(18).string(message.found);
+    }
+    if (message.outcome !== "") {
+      writer.uint32(26).string(message.outcome);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): StateDifference {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseStateDifference();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.subject = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.found = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.outcome = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): StateDifference {
+    return {
+      subject: isSet(object.subject) ? globalThis.String(object.subject) : "",
+      found: isSet(object.found) ? globalThis.String(object.found) : "",
+      outcome: isSet(object.outcome) ? globalThis.String(object.outcome) : "",
+    };
+  },
+
+  toJSON(message: StateDifference): unknown {
+    const obj: any = {};
+    if (message.subject !== "") {
+      obj.subject = message.subject;
+    }
+    if (message.found !== "") {
+      obj.found = message.found;
+    }
+    if (message.outcome !== "") {
+      obj.outcome = message.outcome;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<StateDifference>, I>>(base?: I): StateDifference {
+    return StateDifference.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<StateDifference>, I>>(object: I): StateDifference {
+    const message = createBaseStateDifference();
+    message.subject = object.subject ?? "";
+    message.found = object.found ?? "";
+    message.outcome = object.outcome ?? "";
+    return message;
+  },
+};
+
+function createBaseDifferenceReport(): DifferenceReport {
+  return { id: "", onHold: false, aheadNodes: [], missingNodes: [], differences: [] };
+}
+
+export const DifferenceReport: MessageFns<DifferenceReport> = {
+  encode(message: DifferenceReport, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.id !== "") {
+      writer.uint32(10).string(message.id);
+    }
+    if (message.onHold !== false) {
+      writer.uint32(16).bool(message.onHold);
+    }
+    for (const v of message.aheadNodes) {
+      writer.uint32(26).string(v!);
+    }
+    for (const v of message.missingNodes) {
+      writer.uint32(34).string(v!);
+    }
+    for (const v of message.differences) {
+      StateDifference.encode(v!, writer.uint32(42).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): DifferenceReport {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseDifferenceReport();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.id = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.onHold = reader.bool();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.aheadNodes.push(reader.string());
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.missingNodes.push(reader.string());
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.differences.push(StateDifference.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): DifferenceReport {
+    return {
+      id: isSet(object.id) ? globalThis.String(object.id) : "",
+      onHold: isSet(object.onHold)
+        ? globalThis.Boolean(object.onHold)
+        : isSet(object.on_hold)
+        ? globalThis.Boolean(object.on_hold)
+        : false,
+      aheadNodes: globalThis.Array.isArray(object?.aheadNodes)
+        ? object.aheadNodes.map((e: any) => globalThis.String(e))
+        : globalThis.Array.isArray(object?.ahead_nodes)
+        ? object.ahead_nodes.map((e: any) => globalThis.String(e))
+        : [],
+      missingNodes: globalThis.Array.isArray(object?.missingNodes)
+        ? object.missingNodes.map((e: any) => globalThis.String(e))
+        : globalThis.Array.isArray(object?.missing_nodes)
+        ? object.missing_nodes.map((e: any) => globalThis.String(e))
+        : [],
+      differences: globalThis.Array.isArray(object?.differences)
+        ? object.differences.map((e: any) => StateDifference.fromJSON(e))
+        : [],
+    };
+  },
+
+  toJSON(message: DifferenceReport): unknown {
+    const obj: any = {};
+    if (message.id !== "") {
+      obj.id = message.id;
+    }
+    if (message.onHold !== false) {
+      obj.onHold = message.onHold;
+    }
+    if (message.aheadNodes?.length) {
+      obj.aheadNodes = message.aheadNodes;
+    }
+    if (message.missingNodes?.length) {
+      obj.missingNodes = message.missingNodes;
+    }
+    if (message.differences?.length) {
+      obj.differences = message.differences.map((e) => StateDifference.toJSON(e));
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<DifferenceReport>, I>>(base?: I): DifferenceReport {
+    return DifferenceReport.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<DifferenceReport>, I>>(object: I): DifferenceReport {
+    const message = createBaseDifferenceReport();
+    message.id = object.id ?? "";
+    message.onHold = object.onHold ?? false;
+    message.aheadNodes = object.aheadNodes?.map((e) => e) || [];
+    message.missingNodes = object.missingNodes?.map((e) => e) || [];
+    message.differences = object.differences?.map((e) => StateDifference.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseGetDifferencesRequest(): GetDifferencesRequest {
+  return {};
+}
+
+export const GetDifferencesRequest: MessageFns<GetDifferencesRequest> = {
+  encode(_: GetDifferencesRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): GetDifferencesRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseGetDifferencesRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(_: any): GetDifferencesRequest {
+    return {};
+  },
+
+  toJSON(_: GetDifferencesRequest): unknown {
+    const obj: any = {};
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<GetDifferencesRequest>, I>>(base?: I): GetDifferencesRequest {
+    return GetDifferencesRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<GetDifferencesRequest>, I>>(_: I): GetDifferencesRequest {
+    const message = createBaseGetDifferencesRequest();
+    return message;
+  },
+};
+
+function createBaseGetDifferencesResponse(): GetDifferencesResponse {
+  return { report: undefined };
+}
+
+export const GetDifferencesResponse: MessageFns<GetDifferencesResponse> = {
+  encode(message: GetDifferencesResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.report !== undefined) {
+      DifferenceReport.encode(message.report, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): GetDifferencesResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseGetDifferencesResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.report = DifferenceReport.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): GetDifferencesResponse {
+    return { report: isSet(object.report) ? DifferenceReport.fromJSON(object.report) : undefined };
+  },
+
+  toJSON(message: GetDifferencesResponse): unknown {
+    const obj: any = {};
+    if (message.report !== undefined) {
+      obj.report = DifferenceReport.toJSON(message.report);
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<GetDifferencesResponse>, I>>(base?: I): GetDifferencesResponse {
+    return GetDifferencesResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<GetDifferencesResponse>, I>>(object: I): GetDifferencesResponse {
+    const message = createBaseGetDifferencesResponse();
+    message.report = (object.report !== undefined && object.report !== null)
+      ? DifferenceReport.fromPartial(object.report)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseAcceptDifferencesRequest(): AcceptDifferencesRequest {
+  return { offNodes: [], reportId: "", dryRun: false };
+}
+
+export const AcceptDifferencesRequest: MessageFns<AcceptDifferencesRequest> = {
+  encode(message: AcceptDifferencesRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.offNodes) {
+      writer.uint32(10).string(v!);
+    }
+    if (message.reportId !== "") {
+      writer.uint32(18).string(message.reportId);
+    }
+    if (message.dryRun !== false) {
+      writer.uint32(24).bool(message.dryRun);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): AcceptDifferencesRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseAcceptDifferencesRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.offNodes.push(reader.string());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.reportId = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.dryRun = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): AcceptDifferencesRequest {
+    return {
+      offNodes: globalThis.Array.isArray(object?.offNodes)
+        ? object.offNodes.map((e: any) => globalThis.String(e))
+        : globalThis.Array.isArray(object?.off_nodes)
+        ? object.off_nodes.map((e: any) => globalThis.String(e))
+        : [],
+      reportId: isSet(object.reportId)
+        ? globalThis.String(object.reportId)
+        : isSet(object.report_id)
+        ? globalThis.String(object.report_id)
+        : "",
+      dryRun: isSet(object.dryRun)
+        ? globalThis.Boolean(object.dryRun)
+        : isSet(object.dry_run)
+        ? globalThis.Boolean(object.dry_run)
+        : false,
+    };
+  },
+
+  toJSON(message: AcceptDifferencesRequest): unknown {
+    const obj: any = {};
+    if (message.offNodes?.length) {
+      obj.offNodes = message.offNodes;
+    }
+    if (message.reportId !== "") {
+      obj.reportId = message.reportId;
+    }
+    if (message.dryRun !== false) {
+      obj.dryRun = message.dryRun;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<AcceptDifferencesRequest>, I>>(base?: I): AcceptDifferencesRequest {
+    return AcceptDifferencesRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<AcceptDifferencesRequest>, I>>(object: I): AcceptDifferencesRequest {
+    const message = createBaseAcceptDifferencesRequest();
+    message.offNodes = object.offNodes?.map((e) => e) || [];
+    message.reportId = object.reportId ?? "";
+    message.dryRun = object.dryRun ?? false;
+    return message;
+  },
+};
+
+function createBaseAcceptDifferencesResponse(): AcceptDifferencesResponse {
+  return { report: undefined };
+}
+
+export const AcceptDifferencesResponse: MessageFns<AcceptDifferencesResponse> = {
+  encode(message: AcceptDifferencesResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.report !== undefined) {
+      DifferenceReport.encode(message.report, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): AcceptDifferencesResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseAcceptDifferencesResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.report = DifferenceReport.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): AcceptDifferencesResponse {
+    return { report: isSet(object.report) ? DifferenceReport.fromJSON(object.report) : undefined };
+  },
+
+  toJSON(message: AcceptDifferencesResponse): unknown {
+    const obj: any = {};
+    if (message.report !== undefined) {
+      obj.report = DifferenceReport.toJSON(message.report);
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<AcceptDifferencesResponse>, I>>(base?: I): AcceptDifferencesResponse {
+    return AcceptDifferencesResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<AcceptDifferencesResponse>, I>>(object: I): AcceptDifferencesResponse {
+    const message = createBaseAcceptDifferencesResponse();
+    message.report = (object.report !== undefined && object.report !== null)
+      ? DifferenceReport.fromPartial(object.report)
+      : undefined;
+    return message;
+  },
+};
+
 function createBaseHeldDeletion(): HeldDeletion {
   return { subject: "", node: "", action: "" };
 }
@@ -6651,7 +7252,38 @@ export const ClusterServiceService = {
       Buffer.from(StartClusterResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): StartClusterResponse => StartClusterResponse.decode(value),
   },
-  /** Lists the deletions that wait for confirmation after a restore of the cluster state. */
+  /**
+   * Reports what the nodes have that the cluster state lacks, as after a restore without a log,
+   * and what AcceptDifferences would do about it.
+   */
+  getDifferences: {
+    path: "/keelson.v1.ClusterService/GetDifferences" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: GetDifferencesRequest): Buffer =>
+      Buffer.from(GetDifferencesRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): GetDifferencesRequest => GetDifferencesRequest.decode(value),
+    responseSerialize: (value: GetDifferencesResponse): Buffer =>
+      Buffer.from(GetDifferencesResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): GetDifferencesResponse => GetDifferencesResponse.decode(value),
+  },
+  /**
+   * Gives up the changes that the cluster state lacks, and ends the hold. It deletes no data.
+   * FAILED_PRECONDITION if no node is ahead, or if a node has neither reported nor is confirmed to
+   * be off. ABORTED if the report has changed. NOT_FOUND for an unknown node.
+   */
+  acceptDifferences: {
+    path: "/keelson.v1.ClusterService/AcceptDifferences" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: AcceptDifferencesRequest): Buffer =>
+      Buffer.from(AcceptDifferencesRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): AcceptDifferencesRequest => AcceptDifferencesRequest.decode(value),
+    responseSerialize: (value: AcceptDifferencesResponse): Buffer =>
+      Buffer.from(AcceptDifferencesResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): AcceptDifferencesResponse => AcceptDifferencesResponse.decode(value),
+  },
+  /** Always empty since 0.6.0; see GetDifferences. */
   listHeldDeletions: {
     path: "/keelson.v1.ClusterService/ListHeldDeletions" as const,
     requestStream: false as const,
@@ -6663,7 +7295,7 @@ export const ClusterServiceService = {
       Buffer.from(ListHeldDeletionsResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ListHeldDeletionsResponse => ListHeldDeletionsResponse.decode(value),
   },
-  /** Lets the nodes carry out the held deletions of one subject. NOT_FOUND if it has none. */
+  /** Always NOT_FOUND since 0.6.0; see AcceptDifferences. */
   confirmHeldDeletions: {
     path: "/keelson.v1.ClusterService/ConfirmHeldDeletions" as const,
     requestStream: false as const,
@@ -6930,9 +7562,20 @@ export interface ClusterServiceServer extends UntypedServiceImplementation {
   shutDownCluster: handleUnaryCall<ShutDownClusterRequest, ShutDownClusterResponse>;
   /** Ends a shutdown. FAILED_PRECONDITION while a node is not online, NOT_FOUND for an unknown node. */
   startCluster: handleUnaryCall<StartClusterRequest, StartClusterResponse>;
-  /** Lists the deletions that wait for confirmation after a restore of the cluster state. */
+  /**
+   * Reports what the nodes have that the cluster state lacks, as after a restore without a log,
+   * and what AcceptDifferences would do about it.
+   */
+  getDifferences: handleUnaryCall<GetDifferencesRequest, GetDifferencesResponse>;
+  /**
+   * Gives up the changes that the cluster state lacks, and ends the hold. It deletes no data.
+   * FAILED_PRECONDITION if no node is ahead, or if a node has neither reported nor is confirmed to
+   * be off. ABORTED if the report has changed. NOT_FOUND for an unknown node.
+   */
+  acceptDifferences: handleUnaryCall<AcceptDifferencesRequest, AcceptDifferencesResponse>;
+  /** Always empty since 0.6.0; see GetDifferences. */
   listHeldDeletions: handleUnaryCall<ListHeldDeletionsRequest, ListHeldDeletionsResponse>;
-  /** Lets the nodes carry out the held deletions of one subject. NOT_FOUND if it has none. */
+  /** Always NOT_FOUND since 0.6.0; see AcceptDifferences. */
   confirmHeldDeletions: handleUnaryCall<ConfirmHeldDeletionsRequest, ConfirmHeldDeletionsResponse>;
   /** Checks the consistency of the cluster state and the store. */
   verifyCluster: handleUnaryCall<VerifyClusterRequest, VerifyClusterResponse>;
@@ -7062,7 +7705,46 @@ export interface ClusterServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: StartClusterResponse) => void,
   ): ClientUnaryCall;
-  /** Lists the deletions that wait for confirmation after a restore of the cluster state. */
+  /**
+   * Reports what the nodes have that the cluster state lacks, as after a restore without a log,
+   * and what AcceptDifferences would do about it.
+   */
+  getDifferences(
+    request: GetDifferencesRequest,
+    callback: (error: ServiceError | null, response: GetDifferencesResponse) => void,
+  ): ClientUnaryCall;
+  getDifferences(
+    request: GetDifferencesRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: GetDifferencesResponse) => void,
+  ): ClientUnaryCall;
+  getDifferences(
+    request: GetDifferencesRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: GetDifferencesResponse) => void,
+  ): ClientUnaryCall;
+  /**
+   * Gives up the changes that the cluster state lacks, and ends the hold. It deletes no data.
+   * FAILED_PRECONDITION if no node is ahead, or if a node has neither reported nor is confirmed to
+   * be off. ABORTED if the report has changed. NOT_FOUND for an unknown node.
+   */
+  acceptDifferences(
+    request: AcceptDifferencesRequest,
+    callback: (error: ServiceError | null, response: AcceptDifferencesResponse) => void,
+  ): ClientUnaryCall;
+  acceptDifferences(
+    request: AcceptDifferencesRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: AcceptDifferencesResponse) => void,
+  ): ClientUnaryCall;
+  acceptDifferences(
+    request: AcceptDifferencesRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: AcceptDifferencesResponse) => void,
+  ): ClientUnaryCall;
+  /** Always empty since 0.6.0; see GetDifferences. */
   listHeldDeletions(
     request: ListHeldDeletionsRequest,
     callback: (error: ServiceError | null, response: ListHeldDeletionsResponse) => void,
@@ -7078,7 +7760,7 @@ export interface ClusterServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ListHeldDeletionsResponse) => void,
   ): ClientUnaryCall;
-  /** Lets the nodes carry out the held deletions of one subject. NOT_FOUND if it has none. */
+  /** Always NOT_FOUND since 0.6.0; see AcceptDifferences. */
   confirmHeldDeletions(
     request: ConfirmHeldDeletionsRequest,
     callback: (error: ServiceError | null, response: ConfirmHeldDeletionsResponse) => void,

@@ -1,42 +1,9 @@
-/**
- * Defines and queries the internal fields that track recovery from a cluster backup: nodes yet to
- * report, VMs that may not start, and unknown guests. They are not in the API.
- */
+/** Defines a VM as it is stored, with the fields that are not in the API. */
 
-import type { HostReservation, Node, Operation, VirtualMachine } from '@keelson/shared/model'
+import type { HostReservation, VirtualMachine } from '@keelson/shared/model'
 import type { VmBinding, VmLayout } from '@keelson/shared/node-items'
 import type { BootChange } from './boot-change.ts'
 import type { DiskImport } from './disk-import.ts'
-import { createSelection, createTally } from './selections.ts'
-import type { ReadonlyTable } from './table.ts'
-
-/** A guest that the restored records do not account for. It is left running. */
-export interface UnmanagedVm {
-  readonly uid: string
-  /** Empty if its node has not saved the name. */
-  readonly name: string
-  /** Reserved until the guest is deleted. */
-  readonly ports: readonly { readonly network: string; readonly addresses: readonly string[] }[]
-}
-
-/** A node as it is stored. */
-export interface NodeRecord extends Node {
-  /** It has not reported its VMs and data since the restore. */
-  readonly awaitsReport?: true
-  /** Until that report, the IDs of the data that users have deleted since the restore. */
-  readonly deletedData?: readonly string[]
-  /** IDs of the data that it had at the restore. It is not told to destroy these. Never empty. */
-  readonly protectedData?: readonly string[]
-  readonly unmanagedVms?: readonly UnmanagedVm[]
-  /** Segments of networks that were created after the backup, and still exist on the node. */
-  readonly unmanagedSegments?: readonly number[]
-}
-
-/** An operation as it is stored. */
-export interface OperationRecord extends Operation {
-  /** It was running in a restored cluster state, so it may have ended long ago. */
-  readonly isRestored?: true
-}
 
 /** The CPU of the guest that started at `startedAt`. */
 export interface GuestCpu {
@@ -86,13 +53,9 @@ export interface Relocation extends ReservedCompute {
 
 /** A VM as it is stored. */
 export interface VmRecord extends VirtualMachine {
-  /**
-   * Set while no node may start it. Unconfirmed: no node has reported it running since the restore.
-   * Missing: in addition, its own node no longer has it.
-   */
-  readonly recovery?: 'Unconfirmed' | 'Missing'
-  /** Set while a guest runs that a restore found with other disks or interfaces than its spec. */
-  readonly foundGuest?: { readonly startedAt?: number }
+  /** Only 0.5.0 wrote these two, after a restore; see `hasUnfinishedRestore`. */
+  readonly recovery?: string
+  readonly foundGuest?: object
   /** The fields of the spec that got a default when the VM was created. */
   readonly defaulted?: readonly string[]
   /** The grace period of a requested stop or restart, and the run of the guest that it ends. */
@@ -135,49 +98,3 @@ export interface VmRecord extends VirtualMachine {
 
 /** The directions in which a VM has only the connections that a rule allows. */
 export type ClosedDirections = readonly ('Ingress' | 'Egress')[]
-
-/** Nodes that may be running, and have not reported since the restore. */
-export const unreportedNodes = createSelection(
-  ({ awaitsReport, status }: NodeRecord) => awaitsReport === true && !status.confirmedOff,
-)
-
-/** Nodes that may run VMs which the records do not show. */
-export function awaitedNodes(nodes: ReadonlyTable<NodeRecord>): readonly NodeRecord[] {
-  return unreportedNodes(nodes).filter(mayRunVms)
-}
-
-/** Agents that support VMs have "machine-move" even while libvirt does not answer. */
-function mayRunVms({ status }: Node): boolean {
-  return status.capabilities.some((one) => one === 'machine' || one === 'machine-move')
-}
-
-/** Nodes on which deletions need confirmation. */
-export const nodesWithProtectedData = createSelection(
-  ({ protectedData }: NodeRecord) => protectedData !== undefined,
-)
-
-const awaitedByPhase = createTally((node: NodeRecord) =>
-  node.awaitsReport && mayRunVms(node) ? node.status.phase : '',
-)
-
-/** Whether a node that counts as online has yet to report. */
-export function isReportImminent(nodes: ReadonlyTable<NodeRecord>): boolean {
-  return awaitedByPhase(nodes).has('Online')
-}
-
-/** VMs that no node may start. */
-export const heldVms = createSelection(({ recovery }: VmRecord) => recovery !== undefined)
-
-/** Nodes with guests or networks that have no record. */
-export const nodesWithUnmanaged = createSelection(
-  ({ unmanagedSegments = [], unmanagedVms = [] }: NodeRecord) =>
-    unmanagedSegments.length + unmanagedVms.length > 0,
-)
-
-/** The node that runs the unmanaged VM with this uid. */
-export function nodeOfUnmanaged(
-  nodes: ReadonlyTable<NodeRecord>,
-  uid: string,
-): NodeRecord | undefined {
-  return nodesWithUnmanaged(nodes).find((node) => node.unmanagedVms?.some((vm) => vm.uid === uid))
-}

@@ -1,0 +1,30 @@
+/**
+ * Keeps a cluster state that lacks changes from acting on nodes that have seen them, and carries
+ * out an administrator's decision to continue from it. See docs/explanation/cluster-history.md.
+ */
+import type { Hello } from '@keelson/shared/model'
+import { defineKind } from '../../kind.ts'
+import { type AcceptanceStep, decideAcceptDifference } from './accept.ts'
+import { decideCheckHistory } from './check.ts'
+import type { Survey } from './survey.ts'
+
+export { isClusterOnHold } from '../../../state/index.ts'
+export { planAcceptance } from './accept.ts'
+export { refuseWhileOnHold } from './gate.ts'
+export { restoredWithoutLog } from './restored.ts'
+export { type LedgerReport, type Survey, surveyNodes } from './survey.ts'
+
+declare module '../../common/command.ts' {
+  interface Commands {
+    readonly CheckHistory: {
+      readonly hello: Hello
+      /** Whether a coordinator of this cluster has issued each position in the Hello. */
+      readonly isSealed: boolean
+    }
+    readonly AcceptDifference: { readonly survey: Survey; readonly step: AcceptanceStep }
+  }
+}
+
+export const history = defineKind({
+  decisions: { CheckHistory: decideCheckHistory, AcceptDifference: decideAcceptDifference },
+})
