@@ -32,8 +32,8 @@ export function siteOf({ path, values, verb }: ParsedCommand): Site {
   if (path === 'vm ssh') return 'guest'
   if (/^app (create|credentials show|delete|list|show|update|wait)$/.test(path)) return 'apps'
 
-  // These use the launcher script or the process's standard input.
-  if (path === 'cluster restore' || [values.file].flat().includes('-')) return 'launcher'
+  // These use the process's standard input.
+  if ([values.file].flat().includes('-')) return 'launcher'
 
   if (verb.flags?.hostKey) return 'servers'
   if (verb.flags?.talosconfig) return 'talos'

@@ -110,10 +110,7 @@ it('runs the documented examples of "keelson vm ssh"', async () => {
   expect(proxies).toHaveLength(lines.length)
 })
 
-it('runs the documented example commands that need the launcher script or standard input', async () => {
-  await prepare(cluster, `cluster backup create ${pathOf('keelson.backup')}`)
-  const files = { 'keelson.backup': await readFile(pathOf('keelson.backup')) }
-
+it('runs the documented example commands that need standard input', async () => {
   for (const line of await examplesAt('launcher')) {
     const inputFile = / <(\S+)/.exec(line)?.[1]
 
@@ -131,6 +128,6 @@ it('runs the documented example commands that need the launcher script or standa
       return (await once(child, 'close'))[0]
     }
 
-    await expectSuccess({ ...cluster, site: 'launcher', files }, [line], launch)
+    await expectSuccess({ ...cluster, site: 'launcher' }, [line], launch)
   }
 })

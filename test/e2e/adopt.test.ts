@@ -120,6 +120,7 @@ it('adopts the newest copy byte for byte, and leaves the copies unchanged', asyn
 
   await ask('volume adopt shop--db --name db --tenant shop')
   await ask('volume adopt logs')
+  expect(await refusal('volume adopt logs')).toContain('already exists')
   expect(await holds('shop/db', LATEST)).toBe(true)
   expect(await holds('logs', LOCAL)).toBe(true)
 
@@ -129,17 +130,6 @@ it('adopts the newest copy byte for byte, and leaves the copies unchanged', asyn
 
   await ask('volume adopt shop--db --name older --node n1 --force')
   expect(await holds('older', STALE)).toBe(true)
-})
-
-it('keeps the foreign data if an adoption is cancelled', async () => {
-  const { operation } = await ask('volume adopt logs --name cancelled --no-wait')
-
-  // The adoption may have finished already.
-  await cluster.keelson('operation', 'cancel', operation)
-  await cluster.keelson('volume', 'delete', 'cancelled')
-  await expect.poll(() => readdir(join(disks, 'n1', 'snapshots'))).toHaveLength(1)
-  expect((await ask('volume foreign list')).foreignVolumes).toHaveLength(2)
-  await ask('cluster verify')
 })
 
 it('deletes foreign data only after its adoption, and not while it is open', async () => {

@@ -102,6 +102,7 @@ export async function saveCredentials(
   terminal: Terminal,
   { authorityPem, servers, token }: Credentials,
   preferredName = 'default',
+  replacesToken = false,
 ): Promise<{ readonly name: string; readonly path: string }> {
   const { Document, parseDocument } = await import('yaml')
   const paths = contextPaths(terminal)
@@ -115,7 +116,7 @@ export async function saveCredentials(
   }
 
   const added = servers.filter((server) => !existing?.servers.includes(server))
-  if (added.length === 0 && name === file?.currentContext) return { name, path }
+  if (!replacesToken && added.length === 0 && name === file?.currentContext) return { name, path }
 
   const document = file ? parseDocument(await readText(path)) : new Document({ contexts: [] })
   if (existing) {
@@ -123,6 +124,8 @@ export async function saveCredentials(
       ['contexts', contexts.indexOf(existing), 'servers'],
       [...existing.servers, ...added],
     )
+
+    if (replacesToken) document.setIn(['contexts', contexts.indexOf(existing), 'token'], token)
   } else {
     document.addIn(
       ['contexts'],

@@ -75,7 +75,7 @@ describe('the help text', () => {
   })
 
   it('of every subcommand that changes something offers --dry-run', async () => {
-    const onlyPrinting = ['cluster restore', 'cluster backup create', 'tenant kubeconfig create']
+    const onlyPrinting = ['cluster backup create', 'tenant kubeconfig create']
     const changing = new Set(
       [
         'create update delete migrate start stop restore enable disable suspend resume label taint cordon uncordon cancel',

@@ -4,6 +4,7 @@
  *   lock        held while a coordinator runs here
  *   cluster-id  the cluster's ID, so that a missing store is not mistaken for a new cluster
  *   store/      the embedded store; also holds the certificate authority
+ *   store-location.json  the store that the coordinator uses
  */
 import { existsSync } from 'node:fs'
 import { chmod, mkdir, readFile, rename } from 'node:fs/promises'
@@ -28,6 +29,12 @@ export interface DataDirectory {
 /** A killed coordinator's lock needs a moment to go. */
 const LOCK_WAIT_MS = 3_000
 
+/** The cluster of a data directory, which need not be open; undefined before the first start. */
+export async function readClusterId(directory: string): Promise<string | undefined> {
+  const path = join(directory, 'cluster-id')
+  return existsSync(path) ? (await readFile(path, 'utf8')).trim() : undefined
+}
+
 /** Opens and locks a data directory; FAILED_PRECONDITION if another process has it. */
 export async function openDataDirectory(directory: string): Promise<DataDirectory> {
   const path = resolve(directory)
@@ -37,7 +44,7 @@ export async function openDataDirectory(directory: string): Promise<DataDirector
   const lock: FileLock = await acquireFileLock(join(path, 'lock'), { waitMs: LOCK_WAIT_MS })
   const storePath = join(path, 'store')
   const idPath = join(path, 'cluster-id')
-  let clusterId = existsSync(idPath) ? (await readFile(idPath, 'utf8')).trim() : undefined
+  let clusterId = await readClusterId(path)
   return {
     path,
     storePath,

@@ -4,6 +4,7 @@ import { defineProgram, helpOf, parseFlags, repeated } from '@keelson/shared/fla
 import type { LogLevel } from '@keelson/shared/logging'
 import type { EtcdOptions } from '../store/index.ts'
 import { DEFAULT_RETENTION } from '../telemetry/audit/index.ts'
+import type { StoreLocation } from './store-location.ts'
 import { hasTargetFlag, type TargetOptions, targetOptions } from './target-options.ts'
 
 /** What the process was asked to do. */
@@ -16,14 +17,7 @@ export type Invocation =
 
 /** What to do to a store while no coordinator runs. */
 export type OfflineStoreCommand =
-  | {
-      readonly command: 'restore'
-      readonly dataDirectory: string
-      /** With `from`, the ID of a backup or "latest". */
-      readonly file: string
-      readonly from?: TargetOptions
-      readonly etcd?: EtcdOptions
-    }
+  | RestoreOrder
   | {
       readonly command: 'migrate'
       readonly dataDirectory: string
@@ -32,6 +26,31 @@ export type OfflineStoreCommand =
       readonly back: boolean
     }
   | { readonly command: 'recover'; readonly dataDirectory: string; readonly etcd: EtcdOptions }
+
+/** What to restore, and where. It has a backup, archives or both. */
+export interface RestoreOrder {
+  readonly command: 'restore'
+  readonly dataDirectory: string
+  /** From `--store`; absent for the store that the coordinator of the data directory uses. */
+  readonly store?: StoreLocation
+  /** With `from`, the ID of a backup or "latest". */
+  readonly file?: string
+  readonly from?: TargetOptions
+  readonly archives?: ArchiveOrder
+  readonly keepsTokens?: true
+  readonly dryRun?: true
+  readonly printsJson?: true
+}
+
+/** The archives to roll forward from; see `ReplayOptions`. */
+export interface ArchiveOrder {
+  readonly directories: readonly string[]
+  /** A key or a backup; absent takes the key from the backup that is restored. */
+  readonly keyFile: string | undefined
+  readonly confirmedOff: readonly string[] | undefined
+  readonly ignored: readonly string[] | undefined
+  readonly follow: string | undefined
+}
 
 /** How a coordinator runs. */
 export interface RunOptions {
@@ -70,9 +89,12 @@ export interface RunOptions {
   readonly etcd?: EtcdOptions
 }
 
+const EMBEDDED = 'embedded'
+
 const NOTES = `Stop all coordinators before restore, migrate or recover.
-restore replaces the store with a backup from "keelson cluster backup create" and keeps the previous
-store in the data directory. migrate moves the cluster state from the embedded store in --data to the
+restore replaces the store that the coordinator of --data uses, and keeps the previous one in the
+data directory. It rolls forward from the nodes' archives, or loads a backup as it is.
+"keelson cluster restore" does all steps over SSH. migrate moves the cluster state from the embedded store in --data to the
 etcd in --store. recover treats the contents of etcd as a restored backup; run it after
 etcd --force-new-cluster. renew-etcd-cert renews the etcd certificate that "keelson cluster init" put
 in DIR, if it is due.
@@ -81,6 +103,7 @@ Exit codes: 2 for invalid flags, 6 if a newer version wrote the store, 1 for oth
 
 Examples:
   keelson-coordinator run --data /var/lib/keelson --listen 0.0.0.0:7443 --advertise 10.0.0.1
+  keelson-coordinator restore --data /var/lib/keelson --archive n1 --archive n2 --archive-key site.key
   keelson-coordinator restore --data /var/lib/keelson backup.keelson
   keelson-coordinator migrate --data /var/lib/keelson --store etcd://10.0.0.1:2379,10.0.0.2:2379`
 
@@ -90,7 +113,8 @@ function program() {
     summary: 'Stores the cluster state, schedules VMs and volumes, and serves the API.',
     usages: [
       'run --data DIR [--listen HOST:PORT] [flags]',
-      'restore --data DIR [--store URL] FILE',
+      'restore --data DIR [--store URL] --archive DIR… --archive-key FILE',
+      'restore --data DIR [--store URL] [--archive DIR…] FILE',
       'restore --data DIR [--store URL] --from LOCATION --key-file FILE ID|latest',
       'list-backups --from LOCATION --key-file FILE',
       'migrate --data DIR --store URL [--back]',
@@ -103,7 +127,7 @@ function program() {
     .option('--data <DIR>', 'data directory (mode 0700)')
     .option(
       '--store <URL>',
-      'etcd://HOST:PORT[,…][/PREFIX]: shared etcd for high availability with leader election (default: an embedded store in --data)',
+      'etcd://HOST:PORT[,…][/PREFIX]: shared etcd for high availability with leader election, or "embedded" for a store in --data (default: embedded; for restore, the last one used)',
     )
     .option('--store-ca <FILE>', 'etcd CA certificate')
     .option('--store-cert <FILE>', 'client certificate for mTLS with etcd')
@@ -169,6 +193,15 @@ function program() {
     .option('--log-level <LEVEL>', 'trace, debug, info, warn, error', 'info')
     .option('--log-pretty', 'log readable lines instead of JSON')
     .option('--check', 'check state consistency after every transaction (slow)')
+    .optionsGroup('Flags of restore:')
+    .option('--archive <DIR>', "copy of a node's archive directory; may be repeated", repeated)
+    .option('--archive-key <FILE>', 'archive key, or any backup of the cluster')
+    .option('--off <NODE>', 'confirm that a node without an --archive is powered off', repeated)
+    .option('--ignore-archive <NODE>', "do not read this node's damaged archive", repeated)
+    .option('--follow <NODE>', 'node whose history to keep, if the archives have diverged')
+    .option('--keep-tokens', 'keep the tokens of a backup that is not rolled forward')
+    .option('--dry-run', 'check the input and describe the result, without changing anything')
+    .option('--json', 'print the result as JSON')
     .optionsGroup('Flags of restore and list-backups, for scheduled backups in a backup target:')
     .option('--from <LOCATION>', 'S3 URL or directory of the target')
     .option('--key-file <FILE>', 'recovery key of the target')
@@ -208,17 +241,9 @@ export function parseInvocation(args: readonly string[], env: NodeJS.ProcessEnv 
 
   if (values.data === undefined) throw new KeelsonError('INVALID_ARGUMENT', '--data is missing')
 
+  if (command === 'restore') return restoreOrder(values, values.data, positionals.slice(1))
+
   const hasTarget = hasTargetFlag(values)
-  if (command === 'restore') {
-    const expected = hasTarget ? 'one backup ID, or "latest"' : 'one backup file'
-    if (file === undefined || rest.length > 0) {
-      throw new KeelsonError('INVALID_ARGUMENT', `restore takes ${expected}`)
-    }
-
-    const target = hasTarget && { from: targetOptions(values) }
-    return { command, dataDirectory: values.data, file, ...target, ...etcdOptions(values) }
-  }
-
   if (hasTarget) throw new KeelsonError('INVALID_ARGUMENT', `${command} takes no backup target`)
   if (file !== undefined) throw new KeelsonError('INVALID_ARGUMENT', `unexpected "${file}"`)
 
@@ -254,6 +279,39 @@ export function parseInvocation(args: readonly string[], env: NodeJS.ProcessEnv 
   }
 }
 
+function restoreOrder(values: Flags, dataDirectory: string, files: string[]): RestoreOrder {
+  const { archive: directories, archiveKey: keyFile, follow } = values
+  const [file] = files
+  const hasTarget = hasTargetFlag(values)
+  const needsBackup = hasTarget || !directories || !keyFile
+  if (files.length > 1 || (needsBackup && file === undefined)) {
+    const expected = hasTarget
+      ? 'one backup ID, or "latest"'
+      : 'one backup file, or --archive with --archive-key'
+
+    throw new KeelsonError('INVALID_ARGUMENT', `restore takes ${expected}`)
+  }
+
+  const choices = { keyFile, confirmedOff: values.off, ignored: values.ignoreArchive, follow }
+  if (!directories && Object.values(choices).some(Boolean)) {
+    const flags = '--archive-key, --off, --ignore-archive and --follow'
+    throw new KeelsonError('INVALID_ARGUMENT', `${flags} need --archive`)
+  }
+
+  const store = etcdOptions(values)
+  return {
+    command: 'restore',
+    dataDirectory,
+    ...((store.etcd || values.store === EMBEDDED) && { store }),
+    ...(file !== undefined && { file }),
+    ...(hasTarget && { from: targetOptions(values) }),
+    ...(directories && { archives: { directories, ...choices } }),
+    ...(values.keepTokens && { keepsTokens: true }),
+    ...(values.dryRun && { dryRun: true }),
+    ...(values.json && { printsJson: true }),
+  }
+}
+
 function leaseOptions(text: string | undefined): Pick<RunOptions, 'leaseMs'> {
   if (text === undefined) return {}
 
@@ -276,6 +334,7 @@ function consoleOptions({
 
 function etcdOptions(values: Flags): Pick<RunOptions, 'etcd'> {
   const { store } = values
+  if (store === EMBEDDED) return {}
   if (!Object.keys(values).some((flag) => flag.startsWith('store'))) return {}
 
   const match = /^etcd:\/\/([^/]+)(\/[!-~]*[^/])?\/?$/.exec(store ?? '')

@@ -6,10 +6,20 @@ import { join } from 'node:path'
 import { isCode, KeelsonError } from '@keelson/shared/errors'
 import { createLocalRunner } from '@keelson/shared/exec'
 import { systemClock, systemRng } from '@keelson/shared/runtime'
-import { type DataDirectory, type OfflineStoreCommand, openDataDirectory } from '../config/index.ts'
+import {
+  chooseStore,
+  type DataDirectory,
+  describeStore,
+  type OfflineStoreCommand,
+  openDataDirectory,
+  type RestoreOrder,
+  readClusterId,
+  recordWrittenStore,
+  type StoreLocation,
+} from '../config/index.ts'
 import { restoredWithoutLog } from '../kinds/index.ts'
-import { RECORD_SCHEMAS, recordKey } from '../state/index.ts'
-import { downloadClusterBackup, type ImageContent } from '../store/cluster-backups/index.ts'
+import { RECORD_SCHEMAS, recordKey, type StateView } from '../state/index.ts'
+import { loadState } from '../store/commit/index.ts'
 import {
   checkOneCluster,
   checkRestored,
@@ -26,6 +36,7 @@ import {
   writeBackup,
 } from '../store/index.ts'
 import { restoreImageFiles } from './restore-images.ts'
+import { isLater, prepareRestore, type RestoreSource } from './restore-source.ts'
 
 /** Holds the schema version of the other records, and is in every cluster backup. */
 const CLUSTER_INFO = recordKey('cluster', 'info')
@@ -33,37 +44,102 @@ const CLUSTER_INFO = recordKey('cluster', 'info')
 /** What has been done, in sentences for a person. */
 type Tell = (sentence: string) => void
 
-type RestoreOrder = Extract<OfflineStoreCommand, { command: 'restore' }>
-
 /**
- * Puts a backup in the place of the store, which is kept. Nothing changes unless the backup is
- * whole and this version can read it: raises FAILED_PRECONDITION, reason `newer-records`, if not.
+ * Replaces the store that the coordinator of a data directory uses, and keeps the previous one.
+ * Nothing changes unless all input is whole, of that cluster, and readable by this version.
  */
 export async function restoreClusterStore(order: RestoreOrder, tell: Tell): Promise<void> {
-  if (!order.from) return restoreFile(order, tell)
+  await using scratch = await mkdtempDisposable(join(tmpdir(), 'keelson-restore-'))
+  const location = await chooseStore(order.dataDirectory, order.store)
+  const source = await prepareRestore(order, scratch.path)
+  requireCluster(order.dataDirectory, await readClusterId(order.dataDirectory), source)
 
-  await using directory = await mkdtempDisposable(join(tmpdir(), 'keelson-restore-'))
-  const file = join(directory.path, 'backup')
-  const { cluster, createdAt, images } = await downloadClusterBackup(order.from, order.file, file)
-  tell(`downloaded the backup of cluster ${cluster} from ${new Date(createdAt).toISOString()}`)
-  await restoreFile({ ...order, file }, tell, images)
+  const lines = [...source.report.lines]
+  const note: Tell = order.printsJson ? (line) => void lines.push(line) : tell
+  if (!order.dryRun) await writeSource(order, location, source, note)
+
+  if (order.printsJson) return tell(JSON.stringify({ ...source.report, lines }))
+
+  for (const line of lines) tell(line)
+  if (order.dryRun) tell(`Dry run: ${describeStore(location)} was not changed.`)
 }
 
-async function restoreFile(
-  { dataDirectory, etcd, file }: RestoreOrder,
+async function writeSource(
+  { dataDirectory, keepsTokens }: RestoreOrder,
+  location: StoreLocation,
+  source: RestoreSource,
   tell: Tell,
-  images: readonly ImageContent[] = [],
 ): Promise<void> {
-  await checkReadable(file)
+  const { file, images, report } = source
+  const edit = report.isRolledForward
+    ? undefined
+    : restoredWithoutLog({ keepsTokens: keepsTokens === true })
+
   const data = await openDataDirectory(dataDirectory)
   try {
-    if (etcd) await withEtcd(etcd, (store) => intoEtcd(file, store, data, tell, asRestored))
-    else await intoDirectory(file, data, tell, asRestored)
+    if (location.etcd) {
+      await withEtcd(location.etcd, async (store, name) => {
+        if (await isToBeKept(store, name, source, tell)) return
 
+        await intoEtcd(file, store, data, tell, edit)
+      })
+    } else if (!(await isEmbeddedToBeKept(data, source, tell))) {
+      await intoDirectory(file, data, tell, edit)
+    }
+
+    await recordWrittenStore(data, location)
     for (const warning of await restoreImageFiles(file, data.path, images)) tell(warning)
   } finally {
     await returnToOwner(data).finally(() => data.close())
   }
+}
+
+/** The archives can lag behind a store that has survived, whose changes must not be undone. */
+async function isToBeKept(
+  store: Store,
+  name: string,
+  source: RestoreSource,
+  tell: Tell,
+): Promise<boolean> {
+  const state = (await isUsable(store)) ? await loadIfWhole(store) : undefined
+  if (!state) return false
+
+  requireCluster(name, state.cluster.get('info')?.clusterId, source)
+  if (!source.position || !isLater(state, source.position)) return false
+
+  tell(`${name} has all archived changes and later ones, so it stays as it is`)
+  return true
+}
+
+async function isEmbeddedToBeKept(
+  data: DataDirectory,
+  source: RestoreSource,
+  tell: Tell,
+): Promise<boolean> {
+  if (!source.position || !data.hasStore) return false
+
+  // A store that does not open is set aside like any other.
+  const store = await openLmdbStore({ directory: data.storePath, create: false }).catch(() => {})
+  return store
+    ? isToBeKept(store, data.storePath, source, tell).finally(() => store.close())
+    : false
+}
+
+/** Undefined for a store that is damaged, or that a newer release has written. */
+function loadIfWhole(store: Store): Promise<StateView | undefined> {
+  return loadState(store).catch((error) => {
+    if (isCode(error, 'DATA_LOSS') || isCode(error, 'FAILED_PRECONDITION')) return undefined
+    throw error
+  })
+}
+
+function requireCluster(place: string, owner: string | undefined, { report }: RestoreSource): void {
+  if (owner === undefined || owner === report.clusterId) return
+  throw new KeelsonError(
+    'FAILED_PRECONDITION',
+    `${place} belongs to cluster ${owner}, not to ${report.clusterId}`,
+    { details: ['restore another cluster into an empty directory and an empty store'] },
+  )
 }
 
 /** Only root can read a directory target, but the coordinator's user must own the new files. */
@@ -98,7 +174,7 @@ export async function recoverClusterStore(
       }
 
       await checkReadable(file)
-      await intoEtcd(file, store, data, tell, asRestored)
+      await intoEtcd(file, store, data, tell, restoredWithoutLog({ keepsTokens: true }))
       await rm(file)
     })
   } finally {
@@ -111,8 +187,6 @@ async function checkReadable(file: string): Promise<void> {
     if (key === CLUSTER_INFO) RECORD_SCHEMAS.decode('cluster', 'info', value)
   })
 }
-
-const asRestored = restoredWithoutLog({ keepsTokens: true })
 
 /**
  * Moves a cluster from a data directory into etcd, or back. Where it was it stays, and cannot be
@@ -141,6 +215,7 @@ export async function migrateClusterStore(
         await writeBackup(store, file, systemClock)
         await intoDirectory(file, data, tell)
         await retireStore(store, `this cluster was moved to ${data.path}`)
+        await recordWrittenStore(data, {})
         return
       }
 
@@ -148,6 +223,7 @@ export async function migrateClusterStore(
       await writeBackup(own, file, systemClock).finally(() => own.close())
       await intoEtcd(file, store, data, tell)
       tell(`the previous store is kept at ${await data.setStoreAside(Date.now())}`)
+      await recordWrittenStore(data, { etcd })
     })
   } finally {
     await rm(file, { force: true })

@@ -50,7 +50,7 @@ export function replyOf(server: DebianServer, script: string): Reply | undefined
   return output === undefined ? undefined : { output }
 }
 
-function outputsOf({ address, bootId, coordinator }: DebianServer): [RegExp, string][] {
+function outputsOf({ address, bootId, coordinator, name }: DebianServer): [RegExp, string][] {
   return [
     [/^true$/, ''],
     [/^echo \$SSH_CONNECTION$/, `192.0.2.99 40000 ${address} 22`],
@@ -60,6 +60,11 @@ function outputsOf({ address, bootId, coordinator }: DebianServer): [RegExp, str
     // Only a lost quorum means that the other members are gone.
     [/<\/dev\/tcp\/.* echo open$/, coordinator?.etcd?.hasQuorum === false ? '' : 'open'],
     [/sub answers/, ''],
+    // A restore reads the archives, stages its input, and asks the coordinator's program.
+    [/archive\/node \] \|\| exit 0/, `${name}\n`],
+    [/ls -t \S+keelson-state/, '/var/backups/keelson-state/hour-09.backup'],
+    [/--json.*--dry-run/, JSON.stringify({ clusterId: 'lost', isRolledForward: true, lines: [] })],
+    [/\/keelson-restore-check/, ''],
     [/modinfo -k/, '6.12.0 drbd 9.3.0 9.3.0'],
     // The node needs no repair, and has no volumes.
     [/echo (needed|outdated)/, ''],
@@ -123,6 +128,9 @@ function sectionsOf(server: DebianServer): Record<string, Facts> {
     type: { path: '/var/lib/keelson-pool/', type: 'ext4' },
     digest: nodeOf ? { digest: 'earlier', running: true, cluster: nodeOf, node: name } : {},
     authorities: coordinator ? controlPlaneFacts(server, coordinator) : {},
+    'coordinator-program': coordinator
+      ? { 'coordinator-program': '/opt/keelson/keelson-coordinator', 'reads-archives': true }
+      : {},
     fsync: { record: encoded(setup) },
     promoted: {
       record: encoded(platform),

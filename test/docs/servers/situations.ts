@@ -41,12 +41,13 @@ export function serverFor(
   const node = { ...fresh, ...member, nodeOf: clusterId, setup: setupOf(fresh, true) }
 
   // The running cluster has a leader, so a recovery must be of another one.
-  const isLost = path === 'cluster recover'
+  const isLost = path === 'cluster recover' || path === 'cluster restore'
   const etcd = { authorityPem, members, hasQuorum: !isLost }
   const hasPlatform = path.startsWith('platform ') && path !== 'platform install'
 
   return {
     ...node,
+    ...(isLost && { nodeOf: 'lost' }),
     ...(member && { coordinator: { clusterId: isLost ? 'lost' : clusterId, etcd } }),
     ...(hasPlatform && { platform: platformOf(members) }),
   }

@@ -8,7 +8,7 @@
   leavesOut: Volatile disk caches; zeroing with DRBD peers
 
 - integration: Two replicas
-  suites: [drbd, replicated, faults, new-volumes, suspend, unsent-writes, pods]
+  suites: [drbd, replicated, faults, new-volumes, suspend, unsent-writes, pods, adopt]
   real: DRBD 8.4, LVM, ZFS, kubelet
   versions: [lab/linux, drbd8, lab/lvm2, lab/zfsutils-linux]
   leavesOut: Resync on fast links
@@ -102,7 +102,7 @@
   leavesOut: Physical BMCs
 
 - integration: Three-server setup
-  suites: [cluster-init]
+  suites: [cluster-init, cluster-restore]
   real: Debian 13 with `sudo` and default timeouts, etcd, DRBD 9 with LINBIT's tools and units, LVM, OVN, WireGuard
   simulated: guest image
   versions: [drbd9, linbit/drbd-utils, fresh/systemd]
@@ -117,7 +117,7 @@
 
 # Also left out: cluster reset with --force or --wipe, and a shutdown with replicated volumes.
 - integration: Setup, upgrades
-  suites: [setup-steps, setup-first-vm, control-plane, upgrade]
+  suites: [setup-steps, setup-first-vm, control-plane, restore, upgrade]
   real: systemd, sshd and etcd in containers
   versions: [systemd-container]
   leavesOut: Kernel modules, IPv6, `sudo`, default election timeouts

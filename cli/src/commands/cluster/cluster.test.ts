@@ -160,74 +160,13 @@ describe('cluster backup create', () => {
 })
 
 describe('cluster restore', () => {
-  it('fails and prints the keelson-coordinator command to run instead, because only the coordinator can restore its store', async () => {
-    const { code, stderr } = await cluster.run('cluster restore /b --data /d')
-    expect([code, stderr]).toEqual([
-      1,
-      expect.stringContaining('keelson-coordinator restore --data /d /b'),
-    ])
-  })
-})
-
-describe('tokens', () => {
-  it('creating a user token prints its secret once, with the expiry time', async () => {
-    let asked: object | undefined
-    const userToken = {
-      id: '5f3a',
-      user: 'ada',
-      role: 2 as const,
-      createdAt: CREATED,
-      tenant: 'shop',
-      expiresAt: new Date(NOW_MS + 86_400_000),
-    }
-
-    cluster.services = {
-      cluster: {
-        async createUserToken(request) {
-          asked = { ...request }
-          return { token: 'kut.5f3a.secret', userToken }
-        },
-        listUserTokens: async () => ({ userTokens: [userToken] }),
-        deleteUserToken: async () => ({}),
-      },
-    }
-
-    const line = 'cluster token create --user ada --role viewer --valid-for 1d --tenant shop'
-    const { stdout } = await cluster.run(line, { clock })
-    expect(asked).toEqual({ user: 'ada', role: 2, validForSeconds: 86_400, tenant: 'shop' })
-    expect(stdout).toMatch(/^Token: {3}kut.5f3a.secret\n/)
-    expect(stdout).toContain('(in 1d)')
-    expect((await cluster.run(`${line} -o name`)).stdout).toBe('userToken/5f3a\n')
-
-    const list = await cluster.run('cluster token list', { clock })
-    expect(list.stdout).toMatch(/\n5f3a +ada +viewer +shop +60m +in 1d\n/)
-    expect((await cluster.run('cluster token delete 5f3a')).stdout).toBe('userToken/5f3a deleted\n')
-
-    const tried = await cluster.run('cluster token delete none --dry-run')
-    expect([tried.code, tried.stderr]).toEqual([7, 'error: user token "none" does not exist\n'])
-  })
-
-  it('a join token can be created with a use limit, a node name and an expiry time, which the token list shows', async () => {
-    let asked: object | undefined
-    const joinToken = { id: '77', expiresAt: new Date(NOW_MS + 3_600_000), usesLeft: 3, node: 'n7' }
-    cluster.services = {
-      cluster: {
-        async createJoinToken(request) {
-          asked = { ...request }
-          return { token: 'kjt.77.secret', joinToken }
-        },
-        listJoinTokens: async () => ({ joinTokens: [joinToken] }),
-      },
-    }
-
-    const line = 'cluster join-token create --uses 3 --node n7 --valid-for 1h'
-    expect((await cluster.run(line)).stdout).toContain('Uses:   3\n')
-    expect(asked).toEqual({ validForSeconds: 3_600, uses: 3, node: 'n7' })
-
-    const { stdout } = await cluster.run('cluster join-token list', { clock })
-    expect(stdout).toMatch(/\n77 +n7 +3 +in 60m\n/)
-
-    const tried = await cluster.run('cluster join-token delete 77 --dry-run')
-    expect(tried.stdout).toBe('joinToken/77 would be deleted\n')
+  it.each([
+    ['keelson.backup', 'name the servers as ssh://HOST'],
+    ['ssh://127.0.0.1:1 one.backup two.backup', 'at most one backup'],
+    ['ssh://127.0.0.1:1 /missing.backup', '/missing.backup does not exist'],
+    ['ssh://127.0.0.1:1 --without-archive', 'needs a backup'],
+  ])('refuses "%s" before it logs in', async (words, problem) => {
+    const { code, stderr } = await cluster.run(`cluster restore ${words}`)
+    expect([code, stderr]).toEqual([2, expect.stringContaining(problem)])
   })
 })

@@ -1,4 +1,5 @@
 /** Carries out a confirmed plan of `cluster init`. Every step can be interrupted and repeated. */
+
 import { ClusterServiceService } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
 import { sameData } from '@keelson/shared/model'
@@ -20,6 +21,7 @@ import {
   writeRecord,
 } from '../../servers/index.ts'
 import type { Session } from '../../verb/index.ts'
+import { saveArchiveKey } from '../cluster/lifecycle/saved-key.ts'
 import { untilHealthy } from '../node/agent-health.ts'
 import { readCredentials, sessionFor } from './api-session.ts'
 import { storeDefaults } from './defaults.ts'
@@ -91,6 +93,7 @@ export async function buildCluster(
 
   const { api, context } = await openCluster(session, plan, credentials, cleanup)
   const { status } = await (await api.client()).call(ClusterServiceService.getClusterStatus, {})
+  await saveArchiveKey(api, status!.clusterId)
   await chooseEncryption(api, plan)
   await onEachServer(api, servers, async (server, own) => {
     if (isNew(server)) {

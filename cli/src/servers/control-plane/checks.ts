@@ -56,7 +56,9 @@ function identityProblem(
 
 function dataProblem(server: InspectedServer, all: readonly InspectedServer[]): string | undefined {
   const { state } = server
-  if (state.isRecovering) return 'its recovery was interrupted; repeat keelson cluster recover'
+  if (state.isRecovering) {
+    return 'its recovery was interrupted; repeat keelson cluster restore, or recover'
+  }
 
   if (state.hasOtherEtcd) {
     return 'etcd.service is running; if nothing uses it, run there: systemctl mask --now etcd'
@@ -71,7 +73,7 @@ function dataProblem(server: InspectedServer, all: readonly InspectedServer[]): 
 
   const founder = all.find((one) => one.state.hasEtcdData)
   if (state.clusterId !== '' && !founder) {
-    return `belongs to cluster ${state.clusterId}, but no server has its etcd data; see keelson cluster recover --help`
+    return `belongs to cluster ${state.clusterId}, but no server has its etcd data; see keelson cluster restore --help`
   }
 
   if (

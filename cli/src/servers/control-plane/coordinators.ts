@@ -22,7 +22,8 @@ export interface AdminCredentials {
   readonly token: string
 }
 
-function storeOptions(voters: readonly string[]): string {
+/** The coordinator's flags for the etcd with these members. */
+export function storeOptions(voters: readonly string[]): string {
   const endpoints = voters.map((address) => endpointOf(address, ETCD_PORT))
   return [
     `--store etcd://${endpoints.join()}`,

@@ -1,10 +1,8 @@
 /** Rebuilds a control plane of one server after etcd has lost its quorum for good. */
-import { createReadStream } from 'node:fs'
 import type { Session } from '../../verb/index.ts'
 import {
   canConnect,
   inParallel,
-  naming,
   runOn,
   type StepListener,
   waitFor,
@@ -18,24 +16,11 @@ import {
 } from './coordinators.ts'
 import { readEtcd, startEtcd, untilEtcdServes } from './etcd-members.ts'
 import { type InspectedServer, inspectServers } from './inspect.ts'
-import {
-  COORDINATOR_DATA,
-  ETCD_CONFIG,
-  ETCD_DATA,
-  ETCD_PEER_PORT,
-  ETCDCTL,
-  RECOVERY_MARK,
-  RELEASES,
-} from './layout.ts'
-import { deliverRelease, releaseId } from './release.ts'
+import { ETCD_CONFIG, ETCD_DATA, ETCD_PEER_PORT, ETCDCTL, RECOVERY_MARK } from './layout.ts'
 import { disableCoordinator } from './services.ts'
-import { type SetUpOptions, startEmptyEtcd } from './set-up.ts'
 
 /** Why a recovery on this server would be needless or unsafe; undefined if it can begin. */
-export async function whyNotRecover(
-  server: InspectedServer,
-  hasBackup: boolean,
-): Promise<string | undefined> {
+export async function whyNotRecover(server: InspectedServer): Promise<string | undefined> {
   const { address, state } = server
   if (
     state.hasOtherEtcd ||
@@ -45,15 +30,13 @@ export async function whyNotRecover(
     return 'its store was set up by hand; see docs/how-to/install/external-etcd.md'
   }
 
-  if (!hasBackup && !state.hasEtcdData) {
-    return 'it has no etcd data; name a surviving member, or pass --backup'
+  if (!state.hasEtcdData) {
+    return 'it has no etcd data; name a surviving member, or run keelson cluster restore'
   }
 
   const others = state.knownVoters.filter((one) => one !== address)
   if (!state.isRecovering && (await readEtcd([server]))) {
-    return hasBackup
-      ? 'etcd has a quorum; see docs/how-to/install/high-availability.md#restore-a-backup-to-etcd'
-      : 'etcd has a quorum; for a failed server, use keelson cluster coordinator replace'
+    return 'etcd has a quorum; for a failed server, use keelson cluster coordinator replace'
   }
 
   const isOpen = await inParallel(others, (other) => canConnect(server, other, ETCD_PEER_PORT))
@@ -86,36 +69,6 @@ export async function recoverFromMember(
   )
   report(server.name, 'marking the state as restored')
   await runOffline(server, 'recover')
-  return finish(session, server, report)
-}
-
-/** Restores a local backup file into a new etcd. Its new CA keeps the former members out. */
-export async function recoverFromBackup(
-  session: Session,
-  server: InspectedServer,
-  file: string,
-  options: SetUpOptions,
-): Promise<AdminCredentials> {
-  const { release, report } = options
-  const staging = `${COORDINATOR_DATA}/recovery`
-  report(server.name, 'verifying the backup')
-  await naming(server.name, deliverRelease(server.host, release))
-
-  // A trial restore finds a damaged or newer backup before anything is changed.
-  const trial = `set -e; umask 077
-    rm -rf ${staging} && mkdir -p ${staging} && cd ${staging}
-    cat >backup
-    [ ! -e ../cluster-id ] || grep -a '^{"key":"cluster/info"' backup | grep -qFf ../cluster-id ||
-      { echo "this is not a backup of the server's cluster, $(cat ../cluster-id)" >&2; exit 1; }
-    ${RELEASES}/${releaseId(release)}/keelson-coordinator restore --data trial backup`
-
-  await naming(server.name, server.host.run(trial, { input: createReadStream(file) }))
-  await begin(server, report)
-  await startEmptyEtcd(session, server, options)
-  report(server.name, 'restoring the backup')
-  await runOn(server, `chown -R keelson ${staging}`)
-  await runOffline(server, `restore ${staging}/backup`)
-  await runOn(server, `rm -rf ${staging}`)
   return finish(session, server, report)
 }
 

@@ -110,7 +110,7 @@ export async function startEmptyEtcd(
 }
 
 /** Makes every server a voter, and returns the addresses of all voters. */
-async function growEtcd(
+export async function growEtcd(
   session: Session,
   before: readonly InspectedServer[],
   report: StepListener,

@@ -47,6 +47,15 @@ function after(
   }))
 }
 
+it('with --adopt-pools, formats only the disks that are named for a server', () => {
+  const { failures, servers } = plan(fresh(2), { adoptPools: true, disks: ['n2:blank'] })
+  expect(failures).toBe('')
+  expect(servers.map((one) => [one.plan.adoptsPools, one.plan.disks.length > 0])).toEqual([
+    [true, false],
+    [undefined, true],
+  ])
+})
+
 describe('encryption in transit', () => {
   const shown = (result: InitPlan): string => describePlan(result, [], noPaint)
 

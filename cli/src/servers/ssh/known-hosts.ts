@@ -76,8 +76,12 @@ async function write(terminal: Terminal, hosts: readonly KnownHost[]): Promise<v
   await writeFileDurably(path, stringify({ hosts }))
 }
 
-/** Beside the context file in use; without one, in the user's configuration. */
 function pathOf(terminal: Terminal): string {
+  return besideContext(terminal, 'hosts.yaml')
+}
+
+/** A path beside the context file in use; without one, in the user's configuration. */
+export function besideContext(terminal: Terminal, name: string): string {
   const paths = contextPaths(terminal)
-  return join(dirname(paths.find((path) => existsSync(path)) ?? paths.at(-1) ?? ''), 'hosts.yaml')
+  return join(dirname(paths.find((path) => existsSync(path)) ?? paths.at(-1) ?? ''), name)
 }

@@ -46,7 +46,10 @@ export const migrate: Verb = defineVerb({
 
 function whyNotMigrate(state: ServerState): string | undefined {
   if (state.hasOtherEtcd) return 'etcd.service is running there'
-  if (state.isRecovering) return 'its recovery was interrupted; repeat keelson cluster recover'
+
+  if (state.isRecovering) {
+    return 'its recovery was interrupted; repeat keelson cluster restore, or recover'
+  }
 
   if (state.hasEmbeddedStore && state.knownVoters.length > 0) {
     return 'it has both an embedded store and an etcd that has been in use'

@@ -110,7 +110,7 @@ export async function openNewServer(
 /** Installs etcd and the other Debian packages, if they are missing. */
 export function installControlPlanePackages(
   { progress }: Session,
-  { host, name }: NewServer,
+  { host, name }: InspectedServer,
 ): Promise<void> {
   return naming(
     name,

@@ -1,16 +1,12 @@
 /** `keelson cluster recover`: restart the control plane on one server after a loss of quorum. */
 
-import { resolve } from 'node:path'
 import { ClusterServiceService } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
-import { exists } from '@keelson/shared/exec'
 import { endpointOf } from '@keelson/shared/model'
 import {
   API_PORT,
-  findRelease,
   installStateBackups,
   recordNode,
-  recoverFromBackup,
   recoverFromMember,
   whyNotRecover,
 } from '../../../servers/index.ts'
@@ -24,6 +20,8 @@ import {
   openNewServer,
 } from './new-server.ts'
 import { approve, printOutcome, reporter, yesFlag } from './prompts.ts'
+import { localFile } from './restore.ts'
+import { restoreCluster } from './restore-steps.ts'
 
 const LEADER_PROBE_MS = 10_000
 
@@ -31,15 +29,15 @@ export const recover: Verb = defineVerb({
   name: 'recover',
   summary: 'recover from a permanent loss of etcd quorum',
   description:
-    'Restarts the control plane on one server, from its own etcd data or from a backup. Use it ' +
-    'only if most members are lost for good: etcd recovers by itself when they return.',
+    'Restarts the control plane on one server, from its own etcd data. Prefer "cluster ' +
+    'restore", which loses no change. etcd recovers by itself if its members return.',
   args: {
     url: argument(
       'SSH address of a surviving coordinator or witness; with --backup, of any server',
     ),
   },
   flags: {
-    backup: text('file', 'restore this backup, if no member has usable data', { complete: 'file' }),
+    backup: text('file', 'same as cluster restore --without-archive', { complete: 'file' }),
     yes: yesFlag,
     ...newServerFlags,
   },
@@ -48,32 +46,26 @@ export const recover: Verb = defineVerb({
     'cluster recover ssh://10.0.0.1 --backup keelson.backup',
   ],
   async run({ args, flags, session }) {
-    const backup = flags.backup && resolve(session.terminal.directory, flags.backup)
-    if (backup && !(await exists(backup))) {
-      throw new KeelsonError('INVALID_ARGUMENT', `${backup} does not exist`)
+    if (flags.backup !== undefined) {
+      const backupFile = await localFile(session, flags.backup)
+      const asItIs = { withoutArchive: true, keepTokens: false }
+      session.progress.note('To keep the changes after the backup, use "keelson cluster restore".')
+      return restoreCluster(session, { ...flags, ...asItIs, urls: [args.url], backupFile })
     }
 
     using logins = createLogins(session, flags)
     const server = await openNewServer(session, logins, args.url, flags)
-    const problem =
-      (await whyNotRecover(server, backup !== undefined)) ??
-      (await findOtherLeader(session, server))
+    const problem = (await whyNotRecover(server)) ?? (await findOtherLeader(session, server))
     if (problem) {
       throw new KeelsonError('FAILED_PRECONDITION', `cannot recover on ${server.name}: ${problem}`)
     }
 
-    if (!(await approve(session, describeRecovery(server, backup), flags))) return
+    if (!(await approve(session, describeRecovery(server), flags))) return
 
     const report = reporter(session)
     await installControlPlanePackages(session, server)
 
-    const { authorityPem } = backup
-      ? await recoverFromBackup(session, server, backup, {
-          release: await findRelease(session, flags.release),
-          report,
-        })
-      : await recoverFromMember(session, server, report)
-
+    const { authorityPem } = await recoverFromMember(session, server, report)
     await installStateBackups(server.host)
     await recordNode(session.terminal, server.name, server.url)
 
@@ -115,16 +107,11 @@ async function findOtherLeader(
   return `the cluster of the current context has a leader at ${status.leader}`
 }
 
-function describeRecovery(
-  { address, name, state }: NewServer,
-  backup: string | undefined,
-): string[] {
+function describeRecovery({ address, name, state }: NewServer): string[] {
   const others = state.knownVoters.filter((one) => one !== address).join(', ')
   return [
     `Make ${name} the only coordinator and etcd member. A copy of its etcd data is kept in /var/lib.`,
-    backup
-      ? `Changes made after ${backup} are lost.`
-      : `Changes that had not reached ${name} are lost.`,
-    `All other members${others && ` (${others})`} must be off${backup ? ' and never start again with their data' : ''}, or two control planes would manage the same nodes.`,
+    `Changes that had not reached ${name} are lost.`,
+    `All other members${others && ` (${others})`} must be off, or two control planes would manage the same nodes.`,
   ]
 }

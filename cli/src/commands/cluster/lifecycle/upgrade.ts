@@ -36,8 +36,16 @@ import { findOutdatedFencers, upgradeFencers } from './fencers.ts'
 import { createLogins, type Logins, loginFlags } from './logins.ts'
 import { approve, printOutcome, reporter } from './prompts.ts'
 import { backUpBefore } from './safety-backup.ts'
+import { saveArchiveKey } from './saved-key.ts'
 
 const RECONNECT_MS = 300_000
+
+/** The findings with which 0.5.0 reports a restore that is not finished. */
+const OPEN_RESTORE: readonly string[] = [
+  'RestoreAwaitsNode',
+  'RestoreHoldsDeletions',
+  'VmUnmanaged',
+]
 
 export const upgrade: Verb = defineVerb({
   name: 'upgrade',
@@ -65,6 +73,7 @@ export const upgrade: Verb = defineVerb({
     using logins = createLogins(session, flags)
     const plane = await discover(session, logins)
     requireHealthyEtcd(plane)
+    requireNoOpenRestore(plane)
 
     const servers = plane.listed.map(
       (one): UpgradeTarget => ({ ...requireLogin(one), apiAddress: one.apiAddress }),
@@ -108,6 +117,7 @@ export const upgrade: Verb = defineVerb({
     }
 
     const { clusterId, version } = await untilStatus(session, 'a leader')
+    await saveArchiveKey(session, clusterId)
     await upgradeFencers(session, plane, fencers, release)
 
     const nodes = agent ? await upgradeAgents(session, logins, plane, agent) : []
@@ -156,6 +166,19 @@ export function upgradeOrder(
   return servers.filter((one) => !runsRelease(one, release)).sort((a, b) => rank(a) - rank(b))
 }
 
+/** The new release would give no orders until the differences of that restore are accepted. */
+function requireNoOpenRestore({ status }: ControlPlane): void {
+  const open = status.findings.filter(({ reason }) => OPEN_RESTORE.includes(reason))
+  if (open.length === 0) return
+
+  throw new KeelsonError('FAILED_PRECONDITION', 'a restore of the cluster state is not finished', {
+    details: [
+      ...open.map(({ command, summary }) => `${summary}: ${command}`),
+      `use the CLI of ${status.version} for that`,
+    ],
+  })
+}
+
 async function deliver(
   session: Session,
   { status }: ControlPlane,
@@ -169,7 +192,7 @@ async function deliver(
     'FAILED_PRECONDITION',
     `the cluster runs ${status.version}, which is newer than ${version}`,
     {
-      details: ['to downgrade: docs/how-to/operate/upgrade.md#downgrade'],
+      details: ['instead of a downgrade: docs/how-to/operate/upgrade.md#downgrade'],
     },
   )
 }

@@ -2,6 +2,7 @@
  * Brings the records of volumes and snapshots in line with the nodes. A node deletes only what its
  * desired state marks as absent, so data that a record stops naming stays, as foreign data.
  */
+
 import {
   isConsistencyGroupOpen,
   isDiskful,
@@ -25,6 +26,7 @@ import { findReplica, unlessEmpty, withStatus } from '../../storage/replica/stat
 import { putVolume, touchNodes, volumeSubject } from '../../storage/replica/volume-record.ts'
 import { activeWriters, findWriter, withWriter } from '../../storage/replica/writers.ts'
 import { putSnapshot } from '../../storage/snapshot/records.ts'
+import { DATA_FOREIGN } from '../../storage/volume/foreign-copies.ts'
 import { isLastCopy, notifyVolumeOperations, withoutNode } from '../node/remove-lost.ts'
 import {
   differsOn,
@@ -35,9 +37,6 @@ import {
   whyReplicasDiffer,
 } from './compare-replicas.ts'
 import type { FoundReplica, Survey } from './survey.ts'
-
-/** The condition of a volume whose record no longer names its data. */
-export const DATA_FOREIGN = 'DataForeign'
 
 /** Keeps only the copies that were complete, and were meant to stay. */
 export function acceptSnapshot(draft: Draft, survey: Survey, name: string): StateDifference[] {

@@ -1,0 +1,153 @@
+/** The store of a real coordinator is lost, and is restored from the archives of real agents. */
+import { cp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { startEtcd } from '../../coordinator/src/store/etcd/fixture.ts'
+import { type StartedCluster, startCluster } from '../programs/cluster.ts'
+import type { Program } from '../programs/index.ts'
+import { detachLoops, execute, type Ran } from './cluster.ts'
+
+const LAUNCHER = join(import.meta.dirname, '../../keelson')
+const NODES = ['n1', 'n2']
+
+describe.each(['etcd', 'the embedded store'])('a cluster on %s', (store) => {
+  const stack = new AsyncDisposableStack()
+  let cluster: StartedCluster
+  let coordinator: Program
+  let endpoint: string | undefined
+  let revoked: string
+  let device: string
+
+  async function ask(line: string) {
+    const ran = await cluster.keelson(...line.split(' '), '-o', 'json')
+    expect(ran, line).toMatchObject({ code: 0 })
+    return ran.json()
+  }
+
+  /** "@NAME" is a path in the cluster's directory. No call names the store. */
+  function restore(line: string): Promise<Ran> {
+    const words = line.split(' ').map((word) => word.replace(/^@(.*)/, cluster.path('$1')))
+    return execute(LAUNCHER, ['cluster', 'restore', '--data', cluster.dataOf(0), ...words], {})
+  }
+
+  async function refusal(line: string): Promise<string> {
+    const before = await readdir(cluster.dataOf(0))
+    const { code, stderr } = await restore(line)
+    expect(code, line).not.toBe(0)
+    expect(await readdir(cluster.dataOf(0))).toEqual(before)
+    return stderr
+  }
+
+  async function loseStore(): Promise<void> {
+    await coordinator.stop()
+    if (!endpoint) return rm(join(cluster.dataOf(0), 'store'), { recursive: true })
+
+    const wipe = ['--endpoints', endpoint, 'del', '--prefix', '']
+    expect(await execute('/usr/bin/etcdctl', wipe, {})).toMatchObject({ code: 0 })
+  }
+
+  async function start(): Promise<void> {
+    coordinator = cluster.startCoordinator()
+    await cluster.untilOnline(NODES.length)
+  }
+
+  function asRevoked(): Promise<Ran> {
+    const environment = { KEELSON_CONFIG: cluster.config, KEELSON_TOKEN: revoked }
+    return execute(LAUNCHER, ['tenant', 'list'], environment)
+  }
+
+  const ARCHIVES = '--archive @n1/archive --archive @n2/archive'
+
+  beforeAll(async () => {
+    endpoint = store === 'etcd' ? stack.use(await startEtcd()).endpoint : undefined
+    const flags = ['--lease-seconds=60']
+    cluster = stack.use(await startCluster(endpoint ? { etcd: [endpoint], flags } : {}))
+    stack.defer(async () => void (await detachLoops(cluster.directory)))
+    coordinator = cluster.coordinators[0]!
+
+    for (const node of NODES) {
+      const agent = cluster.startAgent(node, `--data=${cluster.path(node)}`)
+      stack.defer(() => agent.stop().then(() => undefined))
+    }
+
+    await cluster.untilOnline(NODES.length)
+
+    const { token, userToken } = await ask('cluster token create --user eve --role admin')
+    revoked = token
+    await ask(`cluster backup create ${cluster.path('backup')}`)
+    await writeFile(cluster.path('key'), (await ask('cluster archive-key export')).key)
+
+    await ask(`pool create data --node n1 --kind FILE_THIN --path ${cluster.path('pool')}`)
+    await ask('tenant create shop')
+    const { volume } = await ask('volume create db --tenant shop --size 8MiB')
+    device = volume.status.replicas[0].devicePath
+    await writeFile(device, 'precious', { flag: 'r+', flush: true })
+    await ask(`cluster token delete ${userToken.id}`)
+  })
+  afterAll(() => stack.disposeAsync())
+
+  it('rehearses a restore while it runs, and refuses a real one', async () => {
+    const { stdout } = await restore(`${ARCHIVES} @backup --dry-run`)
+    expect(stdout).toMatch(/^Roll cluster .* 2 node\(s\), 0 VM\(s\) and 1 volume\(s\)/)
+    expect(await refusal(`${ARCHIVES} @backup`)).toMatch(/in use|locked|another process/)
+  })
+
+  it('refuses bad input with the cause, before any change', async () => {
+    await loseStore()
+
+    const key = await readFile(cluster.path('key'), 'utf8')
+    await writeFile(cluster.path('wrong'), key.replace(/:\w+$/, `:${'0'.repeat(64)}`))
+    expect(await refusal(`${ARCHIVES} --archive-key @wrong`)).toMatch(/key/)
+    expect(await refusal('--archive @n1/archive @backup')).toContain('--off n2')
+
+    await cp(cluster.path('n2/archive'), cluster.path('altered'), { recursive: true })
+    const log = await readFile(cluster.path('altered/log'))
+    await writeFile(cluster.path('altered/log'), log.fill(7, 600, 604))
+    expect(await refusal('--archive @n1/archive --archive @altered @backup')).toContain(
+      '--ignore-archive n2',
+    )
+
+    const unused = endpoint ? 'embedded' : 'etcd://127.0.0.1:1'
+    expect(await refusal(`--store ${unused} @backup`)).toContain('the coordinator of')
+  })
+
+  it('is where it was after a restore from the key alone', async () => {
+    expect(await restore(`${ARCHIVES} --archive-key @key`)).toMatchObject({ code: 0, stderr: '' })
+    await start()
+
+    await ask('volume resize shop/db --size 16MiB')
+    expect((await readFile(device)).toString('utf8', 0, 8)).toBe('precious')
+    expect((await asRevoked()).stderr).toMatch(/token/)
+    await ask('cluster verify')
+  })
+
+  it('loads an old backup as it is, gives no orders, and still rolls forward afterward', async () => {
+    await coordinator.stop()
+    expect((await restore('@backup')).stdout).toContain('Its tokens become invalid')
+    await start()
+
+    expect((await ask('tenant list')).tenants).toEqual([])
+    expect((await asRevoked()).stderr).toMatch(/token/)
+    expect((await cluster.keelson('tenant', 'create', 'other')).stderr).toContain('differences')
+
+    await coordinator.stop()
+    expect((await restore(`${ARCHIVES} @backup`)).stdout).toContain('Roll cluster')
+    await start()
+    expect((await ask('volume show shop/db')).volume.spec.sizeBytes).toBe(String(16 * 2 ** 20))
+    await ask('tenant create other')
+  })
+
+  it('keeps a store that is newer than the archives', async () => {
+    for (const node of NODES) {
+      await cp(cluster.path(node, 'archive'), cluster.path(`old-${node}`), { recursive: true })
+    }
+
+    await ask('tenant create late')
+    await coordinator.stop()
+    const { stdout } = await restore('--archive @old-n1 --archive @old-n2 --archive-key @backup')
+    expect(stdout).toContain('stays as it is')
+
+    await start()
+    await ask('tenant show late')
+  })
+})

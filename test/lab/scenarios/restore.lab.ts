@@ -1,0 +1,93 @@
+/** `cluster restore` over SSH, on real systemd, etcd, coordinators and agents in containers. */
+import { execFileSync } from 'node:child_process'
+import { copyFile } from 'node:fs/promises'
+import { join, resolve } from 'node:path'
+import { afterAll, beforeAll, expect, it } from 'vitest'
+import { type CommandResult, type Containers, startContainers } from '../containers.ts'
+import { itInFull } from './in-full.ts'
+
+const ROOT = resolve(import.meta.dirname, '../../..')
+const NAMES = ['a', 'b', 'c']
+const RESTORE = 'cluster restore @a @b @c --yes'
+
+let lab: Containers
+
+const on = (name: string, script: string): Promise<string> => lab.server(name).ok(script)
+const onAll = (script: string): Promise<string[]> =>
+  Promise.all(NAMES.map((one) => on(one, script)))
+
+/** "@a" stands for the SSH address of server a. */
+function run(line: string, killAt?: RegExp): Promise<CommandResult> {
+  const words = line.replace(/@(\w)/g, (_, name: string) => lab.server(name).url).split(' ')
+  return lab.run([...words, '--timeout', '3m'], killAt)
+}
+
+/** Kills the command at each of `steps` in turn, then expects it to finish. */
+async function keelson(line: string, ...steps: RegExp[]): Promise<string> {
+  for (const step of steps) expect((await run(line, step)).stderr).toMatch(step)
+  const { code, stderr, stdout } = await run(line)
+  expect(code, stderr).toBe(0)
+  return stdout
+}
+
+async function destroyEtcd(): Promise<void> {
+  await onAll('systemctl stop keelson-etcd && rm -r /var/lib/keelson-etcd/member')
+}
+
+/** A change is accepted only once every node has confirmed the coordinator's history. */
+async function expectWorking(members: readonly string[], tenant: string): Promise<void> {
+  const voters = await on('a', "keelson-etcdctl member list | awk -F', ' '{ print $3 }' | sort")
+  expect(voters.split('\n')).toEqual(members)
+  await keelson('tenant show shop')
+  await expect.poll(async () => (await run(`tenant create ${tenant}`)).code).toBe(0)
+}
+
+beforeAll(async () => {
+  const release = execFileSync(join(ROOT, 'deploy/pack-coordinator'), { encoding: 'utf8' }).trim()
+  lab = await startContainers({ names: NAMES })
+  await copyFile(release, join(lab.directory, 'this.tgz'))
+
+  const setUp = join(import.meta.dirname, 'set-up-control-plane.ts')
+  const servers = NAMES.map((name) => `${name}=${lab.server(name).address}`)
+  expect(await lab.exec([process.execPath, setUp, 'this.tgz', ...servers])).toMatchObject({
+    code: 0,
+  })
+
+  for (const name of NAMES) await keelson(`node add --agent-only @${name} --name ${name}`)
+})
+afterAll(() => lab?.stop())
+
+it('brings everything back after all etcd members are destroyed, although it is killed', async () => {
+  const created = await keelson('cluster token create --user eve --role admin -o json')
+  const { token, userToken } = JSON.parse(created)
+  await keelson('cluster backup create old.backup')
+  await keelson('tenant create shop')
+  await keelson(`cluster token delete ${userToken.id}`)
+  await destroyEtcd()
+
+  expect((await run('cluster restore @a @b old.backup --yes')).stderr).toContain('--off c')
+  expect(await keelson(`${RESTORE} old.backup --dry-run`)).toMatch(/^Roll .*new etcd on a, b, c/s)
+  await onAll('! ls -d /etc/keelson-etcd/recovering /var/lib/keelson-restore* 2>/dev/null | grep .')
+
+  await keelson(`${RESTORE} old.backup`, /b: joining etcd/)
+  await expectWorking(NAMES, 'second')
+
+  const asEve = ['env', `KEELSON_TOKEN=${token}`, join(ROOT, 'keelson'), 'tenant', 'list']
+  expect((await lab.exec(asEve)).stderr).toMatch(/token/)
+})
+
+itInFull('rolls forward from the saved key, after an old backup was loaded as it is', async () => {
+  await keelson('cluster upgrade --release this.tgz --no-agents')
+  await keelson(`${RESTORE} old.backup --without-archive`)
+  expect(await keelson('tenant list -o name')).toBe('')
+
+  await keelson(RESTORE, /restoring the cluster state/)
+  await expectWorking(NAMES, 'third')
+})
+
+itInFull('continues without a server that is confirmed off', async () => {
+  await destroyEtcd()
+  await lab.server('c').kill()
+  await keelson('cluster restore @a @b --off c --yes')
+  await expectWorking(['a', 'b'], 'fourth')
+})
