@@ -59,6 +59,7 @@ const COORDINATOR: Readonly<Record<string, readonly string[]>> = {
   'nodes/forwarding': [],
   'nodes/relay': [],
   'nodes/dispatch': ['store/commit', 'kinds', 'telemetry/metrics-history', 'state'],
+  'nodes/archive': ['nodes/dispatch', 'store/archive', 'store/commit', 'state', 'store'],
   'store/cluster-backups': ['config', 'kinds', 'store', 'store/uploads'],
   controllers: [
     'placement-worker',
@@ -72,11 +73,12 @@ const COORDINATOR: Readonly<Record<string, readonly string[]>> = {
     'state',
     'store',
   ],
-  'telemetry/findings': ['nodes/dispatch', 'kinds', 'state'],
+  'telemetry/findings': ['nodes/archive', 'nodes/dispatch', 'kinds', 'state'],
   'telemetry/notifications': ['store/commit', 'kinds', 'state'],
   'telemetry/metrics': ['api', 'telemetry/findings', 'kinds', 'state', 'store'],
   'placement-worker': ['placement', 'state'],
   api: [
+    'nodes/archive',
     'store/archive',
     'store/cluster-backups',
     'placement-worker',

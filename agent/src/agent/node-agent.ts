@@ -6,6 +6,7 @@
  *   machine.key    identifies the node when it enrolls again
  *   coordinators   addresses learned from the cluster
  *   ledger.json    the last desired state
+ *   archive/       the cluster's commit log, encrypted
  *   storage/       the storage drivers' records
  *   drbd/          configurations and records of replicated devices
  *   networks/      network databases, which can be rebuilt from the desired state
@@ -18,6 +19,7 @@
 
 import { chmod, mkdir } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
+import { ARCHIVE_DIRECTORY } from '@keelson/shared/archive'
 import { KeelsonError } from '@keelson/shared/errors'
 import { acquireFileLock, type CommandRunner, createLocalRunner } from '@keelson/shared/exec'
 import { openAddressBook } from '@keelson/shared/grpc'
@@ -26,6 +28,7 @@ import { FOREIGN_DATA_CAPABILITY, isTalos } from '@keelson/shared/model'
 import { WATCHDOG_SERVICE_CAPABILITY } from '@keelson/shared/node-items'
 import { type Clock, createSteadyClock, type Rng } from '@keelson/shared/runtime'
 import { defaultNodeName, type RunOptions } from '../config/index.ts'
+import { createArchiveDirectory, withArchive } from '../connection/archive/index.ts'
 import {
   createCredentials,
   createIdentityStore,
@@ -258,7 +261,11 @@ async function assemble(options: RunOptions, deps: NodeAgentDeps): Promise<Agent
       () => wireguard.driver,
       () => revokedPeers.driver,
     ),
-    transport,
+    transport: withArchive(transport, {
+      disk: createArchiveDirectory(join(dataDirectory, ARCHIVE_DIRECTORY), node),
+      clock,
+      log,
+    }),
     inventory: (onNews) => {
       watch = startInventory({
         guestUsage: {

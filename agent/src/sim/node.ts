@@ -5,11 +5,13 @@
 
 import { chmod, mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
+import { ARCHIVE_DIRECTORY } from '@keelson/shared/archive'
 import { openAddressBook } from '@keelson/shared/grpc'
 import type { Logger } from '@keelson/shared/logging'
 import { type HardwareInventory, RACK_LABEL } from '@keelson/shared/model'
 import { type Clock, createSerialQueue, type KeyedQueue, type Rng } from '@keelson/shared/runtime'
 import { AGENT_VERSION, type Agent, createAgent } from '../agent/index.ts'
+import { createArchiveDirectory, withArchive } from '../connection/archive/index.ts'
 import { createCredentials, createIdentityStore } from '../connection/identity/index.ts'
 import type { SessionConsoles, SessionTransport } from '../connection/session/index.ts'
 import { createGrpcTransport } from '../connection/transport/index.ts'
@@ -42,6 +44,8 @@ export interface SimulatedNodeOptions extends SimulatedNodeName {
   readonly poolBytes: number
   /** Keep disk and ledger in memory only. */
   readonly ephemeral: boolean
+  /** Whether it can keep an archive of the commit log. Default: unless it is ephemeral. */
+  readonly keepsArchive?: boolean
   /** Usual part of a thin volume that is written, in percent. */
   readonly writtenPercent: number
   readonly clock: Clock
@@ -189,6 +193,9 @@ async function switchOn(
   })
 
   const transport = createGrpcTransport({ addressBook, node: name, servers, credentials })
+  const queued = throughDoors(transport, options.doors, name)
+  const { keepsArchive = !options.ephemeral } = options
+  const archive = createArchiveDirectory(join(directory, ARCHIVE_DIRECTORY), name)
   const { cpuCount, memoryBytes } = hardware
   const useOf = simulateVmUsage()
   const storage = createFakeStorage({
@@ -223,7 +230,7 @@ async function switchOn(
     consoles:
       options.consoles ??
       simulateConsoles(() => ledger.current()?.items ?? [], { clock, node: name }),
-    transport: throughDoors(transport, options.doors, name),
+    transport: keepsArchive ? withArchive(queued, { disk: archive, clock, log }) : queued,
     inventory(onChange) {
       tell = onChange
       return {

@@ -1,5 +1,7 @@
 /** The page that shows the status of coordinators and etcd members, and a cluster shutdown. */
 import type {
+  ArchiveKeeper,
+  ArchiveStatus,
   ClusterShutdown,
   ClusterStatus,
   CoordinatorMember,
@@ -67,6 +69,28 @@ const MEMBERS: readonly Column<StoreMember>[] = [
   ['Problem', ({ problem }) => problem || '–'],
 ]
 
+const KEEPERS: readonly Column<ArchiveKeeper>[] = [
+  ['Node', nodeLink, 'strong'],
+  ['State', ({ phase }) => <State tone={phase === 'Current' ? 'ok' : 'bad'}>{phase}</State>],
+  ['Size', ({ sizeBytes }) => (sizeBytes ? bytes(sizeBytes) : '–'), 'num'],
+  ['Problem', ({ message }) => message || '–'],
+]
+
+function StateArchive({ keepers, problem, recoverable }: ArchiveStatus): JSX.Element {
+  return (
+    <div class="grid">
+      <Section title="State archive">
+        <p class={recoverable ? 'note' : 'note warn'}>
+          {recoverable
+            ? 'If the store is lost, the cluster state can be recovered from these nodes.'
+            : `The archive is not current: ${problem}.`}
+        </p>
+        <Table caption="Archive keepers" columns={KEEPERS} rows={keepers} empty="None." />
+      </Section>
+    </div>
+  )
+}
+
 function rowsOf({
   coordinators,
   leader,
@@ -89,7 +113,7 @@ function describeShutdown({ pending }: ClusterShutdown): string {
 export function Coordinators(): JSX.Element {
   const answer = useQuery(getClusterStatus, {}, { on: ['node'], everyMs: REFRESH_MS })
   const split = answer.value?.status?.findings?.find(({ reason }) => reason === 'StoreSplit')
-  const shutdown = answer.value?.status?.shutdown
+  const { archive, shutdown } = answer.value?.status ?? {}
   return (
     <div class="page">
       <header class="title">
@@ -140,6 +164,7 @@ export function Coordinators(): JSX.Element {
           </QueryView>
         </Section>
       </div>
+      {archive && <StateArchive {...archive} />}
     </div>
   )
 }

@@ -7,7 +7,7 @@ import type { Term } from './term.ts'
 
 /** The list that the cluster status, the metrics and notifications share. */
 export function collectFindings(
-  { controllers, dispatcher, isScraped, layers, pipeline, unreadyApps, whole }: Term,
+  { archive, controllers, dispatcher, isScraped, layers, pipeline, unreadyApps, whole }: Term,
   store: StoreStatus,
   times: { readonly now: number; readonly caExpiresAt: number },
 ): readonly Finding[] {
@@ -19,6 +19,7 @@ export function collectFindings(
   return findingsOf(pipeline.state, {
     ...times,
     members,
+    archive: archive?.status(),
     unreadyApps,
     isScraped: isScraped?.(),
     layerAbsentSince: layers.absentSince?.(),

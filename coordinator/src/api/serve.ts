@@ -30,6 +30,7 @@ import {
   forwardedHandlers,
 } from './agents/index.ts'
 import { appHandlers, layerHandlers } from './apps/index.ts'
+import { withArchivedChanges } from './archived-changes.ts'
 import { auditHandlers } from './audit/index.ts'
 import { rpcMethodName } from './authorization.ts'
 import { withPreconditions } from './changes/index.ts'
@@ -181,10 +182,8 @@ export function serveApi(server: Server, whole: ApiOptions): Health {
       ),
     )
 
-    server.serve(
-      service,
-      withDurableNotFound(withScopedNames(service, guarded, whole.current), current),
-    )
+    const named = withScopedNames(service, guarded, whole.current)
+    server.serve(service, withArchivedChanges(withDurableNotFound(named, current), whole.current))
   }
 
   const methodsOf = (user: UserIdentity) => [...names].filter((name) => mayUse(user, name))

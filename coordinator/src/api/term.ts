@@ -7,6 +7,7 @@ import type { CallContext } from '@keelson/shared/grpc'
 import type { Clock } from '@keelson/shared/runtime'
 import type { Controllers } from '../controllers/index.ts'
 import type { Admission } from '../kinds/index.ts'
+import type { Archiver } from '../nodes/archive/index.ts'
 import type { Dispatcher } from '../nodes/dispatch/index.ts'
 import type { PowerControl } from '../nodes/power/index.ts'
 import type { StateView } from '../state/index.ts'
@@ -27,6 +28,8 @@ export interface Term {
   readonly power: PowerControl
   readonly controllers: Controllers
   readonly admission: Admission
+  /** Absent on a standby. */
+  readonly archive?: Pick<Archiver, 'settled' | 'status'>
   /** Absent on a standby. */
   readonly audit?: AuditLog
   /** Requests that the rate limit has delayed or refused, by tenant. Absent on a standby. */

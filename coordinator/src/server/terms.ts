@@ -11,6 +11,12 @@ import type { CurrentTerm, Term } from '../api/index.ts'
 import { createLayerConnections } from '../api/kubernetes-client/index.ts'
 import { startControllers } from '../controllers/index.ts'
 import type { Admission } from '../kinds/index.ts'
+import {
+  type ArchiveLimits,
+  type Archiver,
+  startArchiver,
+  withArchivedOrders,
+} from '../nodes/archive/index.ts'
 import { createDispatcher } from '../nodes/dispatch/index.ts'
 import { startPowerControl } from '../nodes/power/index.ts'
 import { catchUpFleetView, prepareView } from '../placement/index.ts'
@@ -51,6 +57,8 @@ export interface TermLimits {
   readonly keepOperations: number
   /** How long all coordinators must have supported a new schema version before it is written. */
   readonly formSettleMs: number
+  /** `DEFAULT_ARCHIVE_LIMITS` unless given. */
+  readonly archive?: ArchiveLimits
 }
 
 /**
@@ -255,6 +263,7 @@ async function startTerm(
   const { copy, isHeld = () => true, lost, store } = await options.openStore(signal)
   let hasBegun = false
   let audit: AuditLog | undefined
+  let archive: Archiver | undefined
   try {
     await checkSchemaVersions(store.get, forms)
     const state = copy ?? (await loadState(store, forms))
@@ -269,6 +278,7 @@ async function startTerm(
       forms,
       term: rng.uuid(),
       auditWrite: (command, decision) => audit?.writeFor(command, decision),
+      onDurable: (transaction) => archive?.committed(transaction),
       // Before that it is this function that fails, and its caller who tries again.
       onFailure: (error) => hasBegun && onFailure(error),
     })
@@ -279,6 +289,7 @@ async function startTerm(
     await raiseSchema(pipeline, admission, store)
 
     lost?.throwIfAborted()
+    archive = startArchiver({ pipeline, store, clock, limits: limits.archive })
 
     const dispatcher = createDispatcher({
       pipeline,
@@ -324,6 +335,7 @@ async function startTerm(
     audit = startAuditLog(pipeline, clock, { ...DEFAULT_RETENTION, ...options.auditRetention })
     hasBegun = true
     return {
+      archive,
       audit,
       clock,
       rateLimited: new Map(),
@@ -331,7 +343,7 @@ async function startTerm(
       isScraped: options.isScraped,
       store,
       pipeline,
-      dispatcher,
+      dispatcher: withArchivedOrders(dispatcher, archive),
       layers,
       power,
       controllers,
@@ -340,6 +352,7 @@ async function startTerm(
       isHeld,
     }
   } catch (error) {
+    archive?.stop()
     await store.close()
 
     // After a lost lease or an etcd timeout, a leader stands for election again. Exiting on the

@@ -3,6 +3,9 @@
 /** The capability that a node needs for replicated volumes. */
 export const REPLICATION_CAPABILITY = 'drbd'
 
+/** The capability of a node that can keep an archive of the commit log. */
+export const ARCHIVE_CAPABILITY = 'archive'
+
 /** Label of nodes whose pods the Kubernetes layer evicts during a drain. */
 export const EVICTS_LABEL = 'csi.keelson.io/evicts'
 

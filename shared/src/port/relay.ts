@@ -40,6 +40,8 @@ interface Call {
   sentCount: number
   /** How many more messages the server can accept. */
   room: number
+  /** Whether its next message may answer ours, for which something could be waiting. */
+  mayAnswer?: boolean
   /** The source's listener, set when the server first grants credit. */
   read?: (bytes: Buffer) => void
 }
@@ -60,7 +62,8 @@ export function createRelay(send: SendFrame<FrameFromPort>): Relay {
     if (call.read) return void source.resume()
 
     call.read = (bytes) => {
-      send(['data', id, packBytes(bytes)], call.client.isSession)
+      send(['data', id, packBytes(bytes)], call.client.isSession && !call.mayAnswer)
+      call.mayAnswer = false
       if (--call.room <= 0) source.pause()
     }
 
@@ -88,6 +91,7 @@ export function createRelay(send: SendFrame<FrameFromPort>): Relay {
         case 'head':
           return client.head(note[2], note[3])
         case 'data':
+          call.mayAnswer = true
           return client.write(unpackBytes(note[2]), () => {
             if (++call.sentCount % FLOW_WINDOW_STEP === 0) send(['room', id, FLOW_WINDOW_STEP])
           })

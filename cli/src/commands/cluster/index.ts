@@ -3,6 +3,7 @@
 import { defineGroup, type VerbGroup } from '../../verb/index.ts'
 import { init, reset } from '../setup/index.ts'
 import { adopt } from './adopt/index.ts'
+import { archive, archiveKey } from './archive.ts'
 import { backup } from './backup.ts'
 import { ca } from './ca/index.ts'
 import { coordinator } from './coordinator.ts'
@@ -31,6 +32,8 @@ export const cluster: VerbGroup = {
     start,
     recover,
     defineGroup('backup', 'back up the cluster state', [backup]),
+    archive,
+    archiveKey,
     restore,
     differences,
     settings,

@@ -21,6 +21,7 @@ import {
 } from '../../output/index.ts'
 import { requireResponseField } from '../../resource/index.ts'
 import { defineVerb } from '../../verb/index.ts'
+import { keeperColumns, summarizeArchive } from './archive.ts'
 import { coordinatorColumns, coordinatorRows } from './coordinator.ts'
 import { describeFindings } from './findings.ts'
 import { describeTolerance } from './tolerance.ts'
@@ -100,6 +101,7 @@ function overview(cluster: ClusterStatus, nowMs: number): Field[] {
       'Store',
       `${storeEngine}, revision ${cluster.revision}, ${size(cluster.storeSizeBytes)}${members}`,
     ],
+    ['State archive', cluster.archive ? summarizeArchive(cluster.archive) : ''],
     ['Last backup', timeAndAge(cluster.lastBackupAt, nowMs) || 'none is known'],
     ['Without a backup', backups ? `${backups.missing} of ${backups.sources} VMs and volumes` : ''],
     ['Last restore', backups ? timeAndAge(backups.lastRestoreAt, nowMs) || 'none' : ''],
@@ -122,6 +124,7 @@ function operating(cluster: ClusterStatus, nowMs: number): [label: string, value
     ['Started in', duration(cluster.startMs)],
     ['Store', `${storeEngine}, revision ${revision}, ${size(storeSizeBytes)}`],
     ['CA expires', timestamp(cluster.caExpiresAt)],
+    ['State archive', cluster.archive ? summarizeArchive(cluster.archive) : ''],
     ['Last backup', timeAndAge(cluster.lastBackupAt, nowMs) || 'none is known'],
   ]
 }
@@ -163,6 +166,11 @@ function describeDetails(cluster: ClusterStatus, to: Description, nowMs: number)
   ]
   if (cluster.storeMembers.length > 0) {
     to.section('Store members:', (inner) => inner.table(members, cluster.storeMembers))
+  }
+
+  const keepers = cluster.archive?.keepers ?? []
+  if (keepers.length > 0) {
+    to.section('Archive keepers:', (inner) => inner.table(keeperColumns, keepers))
   }
 
   describeControllers(cluster.controllers, to, nowMs)

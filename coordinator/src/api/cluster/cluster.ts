@@ -84,6 +84,7 @@ export function clusterHandlers(
           missingCoordinators,
           ...(tolerance && { failureTolerance: tolerance }),
           ...(shutdown && { shutdown }),
+          ...(term.archive && !whole && { archive: term.archive.status() }),
           recordForm: storedSchemaVersions(info).written,
           ...(info?.lastBackupAt !== undefined && { lastBackupAt: info.lastBackupAt }),
           ...(state.table('dataBackupTarget').size > 0 && {

@@ -16,8 +16,8 @@ export interface History {
 
 /**
  * Logs diverge if a coordinator ran on an older state. Its transactions are then later and may be
- * more, so neither time nor sequence numbers tell which history the nodes follow. Their number does.
- * Raises FAILED_PRECONDITION on a tie, unless `follow` names a node.
+ * more, so neither time nor sequence numbers tell which history the nodes follow. The number of
+ * logs does. Raises FAILED_PRECONDITION on a tie, unless `follow` names a node.
  */
 export async function pickHistory(logs: readonly NodeLog[], follow?: string): Promise<History> {
   const histories = await replayHistories(logs)

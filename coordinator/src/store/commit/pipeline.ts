@@ -7,6 +7,7 @@
  * one.
  */
 import { AssertionError, assert, type ErrorOptions, KeelsonError } from '@keelson/shared/errors'
+import type { Position } from '@keelson/shared/model'
 import {
   type Command,
   createTransitionCheck,
@@ -46,6 +47,13 @@ export interface Committed {
   record<K extends RecordKind>(kind: K, id: string): RecordTypes[K] | undefined
 }
 
+/** A transaction as the store has it. */
+export interface DurableTransaction {
+  readonly revision: number
+  readonly position: Position | undefined
+  readonly operations: readonly Operation[]
+}
+
 /** How a pipeline runs. */
 export interface PipelineOptions {
   readonly store: Pick<Store, 'commit'>
@@ -58,6 +66,8 @@ export interface PipelineOptions {
   readonly term?: string
   /** The audit entry to commit with a decision that is about to be applied, if any. */
   readonly auditWrite?: (command: Command, decision: Decision) => Write | undefined
+  /** Called for each transaction in order, before anything else learns that it is durable. */
+  readonly onDurable?: (transaction: DurableTransaction) => void
   /** Called once, when the store has refused a transaction. */
   readonly onFailure: (error: KeelsonError) => void
 }
@@ -196,6 +206,7 @@ export function createPipeline(options: PipelineOptions): WritablePipeline {
       })
     }
 
+    options.onDurable?.({ revision, position, operations })
     feed.publish({ revision, position, changes })
     return { revision, record: recordsOf(changes) }
   }

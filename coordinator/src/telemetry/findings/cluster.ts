@@ -6,6 +6,7 @@ import {
   pendingNodes,
   revokedNodes,
 } from '../../kinds/index.ts'
+import type { ArchiveHealth } from '../../nodes/archive/index.ts'
 import type { StateView } from '../../state/index.ts'
 import type { UnreadyApp } from './apps.ts'
 import type { FindingCase } from './cases.ts'
@@ -22,6 +23,8 @@ export interface ControlPlaneStatus {
     readonly problem: string
     readonly node?: string | undefined
   }[]
+  /** Absent on a standby. */
+  readonly archive?: ArchiveHealth | undefined
   /** The directory of the embedded store. */
   readonly storeDisk?: { readonly path: string; readonly freeBytes: number } | undefined
   /** How far a connected node's clock is ahead of this coordinator's. */

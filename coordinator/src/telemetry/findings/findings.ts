@@ -6,6 +6,7 @@
 import type { Finding } from '@keelson/shared/model'
 import type { StateView } from '../../state/index.ts'
 import { appFinding } from './apps.ts'
+import { archiveFindings } from './archive.ts'
 import { backupFindings } from './backups.ts'
 import { type ExplainedGroup, explainFindings } from './causes.ts'
 import { type ControlPlaneStatus, clusterFindings } from './cluster.ts'
@@ -69,6 +70,7 @@ export function findingsOf(state: StateView, around: ControlPlaneStatus): readon
     ...stalledOperationFindings(state),
     ...networkFindings(state),
     ...clusterFindings(state, around),
+    ...archiveFindings(around),
     ...kubernetesFindings(state, around),
     ...backupFindings(state, around.now),
     appFinding(around.unreadyApps, around.now),

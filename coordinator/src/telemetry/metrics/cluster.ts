@@ -21,6 +21,7 @@ import {
   totalOwnUsage,
 } from '../../state/index.ts'
 import { volumesWithSoleCopy } from '../findings/index.ts'
+import { archiveMetrics } from './archive.ts'
 import { auditMetrics } from './audit.ts'
 import { availabilityMetrics } from './availability.ts'
 import { backupMetrics } from './backups.ts'
@@ -56,6 +57,7 @@ export async function clusterMetrics(
     ...fencingMetrics(term),
     ...availabilityMetrics(pipeline.state, plane),
     ...auditMetrics(term),
+    ...archiveMetrics(term.archive?.status()),
     ...notificationMetrics(pipeline.state),
     ...storageMetrics(pipeline.state),
     ...resyncMetrics(term),

@@ -1,6 +1,6 @@
 /**
  * Prepares a recovered state for keepers whose archives were not read. The leader may have reached
- * only these nodes in its last moments, and let them write alone. No other log would have the grant.
+ * only these nodes in its last moments, and let them write alone. No other log has the grant.
  */
 import type { Replica, Volume } from '@keelson/shared/model'
 import {
@@ -26,6 +26,10 @@ export function* missingKeeperWrites(
 ): Generator<readonly Write[]> {
   for (const node of missing) {
     const draft = createDraft(state, stamp)
+
+    // If the node returns with orders that the log lacks, only those are in doubt.
+    draft.put('node', node, { ...draft.get('node', node)!, missedRestore: true })
+
     const message = 'the cluster state was recovered without the archive of this node'
     draft.event('Warning', 'RecoveredWithoutNode', `node/${node}`, message)
     yield draft.decision({}).writes
