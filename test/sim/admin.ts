@@ -7,7 +7,7 @@ import {
   createVolumeCommand,
   decide,
 } from '@keelson/coordinator/kinds'
-import type { StateView } from '@keelson/coordinator/state'
+import { positionOf, type StateView } from '@keelson/coordinator/state'
 import { KeelsonError } from '@keelson/shared/errors'
 import { storageNameOf } from '@keelson/shared/model'
 import { sleep } from '@keelson/shared/runtime'
@@ -42,6 +42,20 @@ export interface Admin {
   createVm(name: string, replicas: number, nodes?: readonly string[], disks?: DiskOptions): Answer
   /** Resolves when the next command is accepted. */
   nextCommand(): Promise<Command>
+  /**
+   * Sends the commands again that a recovered state lacks because no node could archive them, and
+   * returns them. Other commands wait for these.
+   */
+  repeatCommandsAfter(sequence: number): readonly AcceptedCommand[]
+}
+
+/** A command whose response has arrived. */
+export interface AcceptedCommand {
+  readonly type: Command['type']
+  readonly time: number
+  /** Of its transaction. */
+  readonly sequence: number
+  readonly build: (admission: Admission) => Command
 }
 
 /** The actor of all commands. */
@@ -54,6 +68,8 @@ const RETRY_MS = 500
 export function createAdmin(world: World, mounts: Mounts): Admin {
   const recordConsent = trackConsent(world)
   let next = Promise.withResolvers<Command>()
+  let accepted: AcceptedCommand[] = []
+  const repeating: AcceptedCommand[] = []
 
   function updateMounts(state: StateView, command: Command): void {
     if (command.type !== 'AttachVolume' && command.type !== 'MigrateVolume') return
@@ -82,12 +98,21 @@ export function createAdmin(world: World, mounts: Mounts): Admin {
       next = Promise.withResolvers()
     }
 
-    await term.pipeline.submit(command)
+    const committed = term.pipeline.submit(command)
+    const sequence = positionOf(state)?.sequence ?? 0
+    await committed
+
+    const hasChanged = !command.dryRun && decision.writes.length > 0
+    if (hasChanged) accepted.push({ type: command.type, time: world.clock.now(), sequence, build })
   }
 
   async function sendCommand(build: (admission: Admission) => Command): Answer {
     for (;;) {
       try {
+        if (repeating[0] && repeating[0].build !== build) {
+          throw new KeelsonError('UNAVAILABLE', 'earlier commands are being repeated')
+        }
+
         await submit(build)
         return undefined
       } catch (error) {
@@ -99,8 +124,21 @@ export function createAdmin(world: World, mounts: Mounts): Admin {
     }
   }
 
+  async function repeat(): Promise<void> {
+    for (; repeating[0]; repeating.shift()) await sendCommand(repeating[0].build)
+  }
+
   return {
     sendCommand,
+    repeatCommandsAfter(sequence) {
+      const lost = accepted.filter((command) => command.sequence > sequence)
+      accepted = accepted.filter((command) => command.sequence <= sequence)
+
+      const isIdle = repeating.length === 0
+      repeating.push(...lost)
+      if (isIdle) void repeat()
+      return lost
+    },
     nextCommand: () => next.promise,
     send: (type, fields) => sendCommand((admission) => admission.plain(type, ACTOR, fields)),
     createVolume(name, { nodes = [], replicas, sizeBytes = GIB, storageClass = '', tenant = '' }) {

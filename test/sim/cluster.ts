@@ -1,4 +1,5 @@
 /** A running cluster whose guests and applications write, with the safety checks at every step. */
+import { type ArchiveKey, archiveKeyOf } from '@keelson/coordinator/store/archive'
 import { assert } from '@keelson/shared/errors'
 import { type Admin, createAdmin } from './admin.ts'
 import type { SimulatedHost } from './host.ts'
@@ -14,6 +15,8 @@ export interface Cluster {
   readonly admin: Admin
   readonly faults: Injector
   readonly mounts: Mounts
+  /** As `cluster init` saves it. */
+  readonly archiveKey: ArchiveKey
   host(node: string): SimulatedHost
   /** The nodes on which the VM's guest is running, even if its disks hang. */
   guestsOf(vm: string): string[]
@@ -66,6 +69,7 @@ export async function startCluster(seed: number, options: WorldOptions): Promise
   return {
     world,
     mounts,
+    archiveKey: archiveKeyOf(world.state()!),
     admin: createAdmin(world, mounts),
     faults: createInjector(world),
     complete,

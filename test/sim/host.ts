@@ -1,6 +1,11 @@
 /** A simulated host: a real agent over a fake disk that outlives it. */
 
 import { type Agent, createAgent } from '@keelson/agent/agent'
+import {
+  createMemoryArchiveDisk,
+  type MemoryArchiveDisk,
+  withArchive,
+} from '@keelson/agent/connection/archive'
 import { createMemoryLedger, type Ledger } from '@keelson/agent/ledger'
 import { simulateBridges } from '@keelson/agent/networks/bridges'
 import { networkModule } from '@keelson/agent/networks/ovn'
@@ -63,6 +68,8 @@ export interface HostOptions {
 export interface SimulatedHost {
   readonly name: string
   readonly disk: FakeDisk
+  /** Its copy of the commit log. */
+  archive: MemoryArchiveDisk
   /** The host's replicated devices, whether its agent runs or not. */
   readonly replicated: FakeReplicationNode
   /** Chance that a call to the disk fails, before or after its effect. */
@@ -108,6 +115,8 @@ export const DEVICES = ['eno1', 'eno2', 'eno3', 'eno4'] as const
 const DISK_BYTES = 2 ** 44
 const CALL_MS = 50
 const MARK = 'marked'
+/** One in so many power cuts strikes during a write to the archive. */
+const TORN_EVERY = 2
 
 /** A host without a running agent. */
 export function createHost(options: HostOptions): SimulatedHost {
@@ -133,6 +142,7 @@ export function createHost(options: HostOptions): SimulatedHost {
   const host: SimulatedHost = {
     name,
     disk,
+    archive: createMemoryArchiveDisk(),
     replicated,
     diskFaults: 0,
     poolDelayMs: CALL_MS,
@@ -146,6 +156,7 @@ export function createHost(options: HostOptions): SimulatedHost {
     isConnected: () => running?.agent?.cluster.isCoordinatorConnected() ?? false,
     eraseSystem() {
       ledger = createMemoryLedger(name)
+      host.archive = createMemoryArchiveDisk()
       disk.prepared.clear()
       disk.replication?.clear()
       host.vms.erase()
@@ -252,7 +263,7 @@ export function createHost(options: HostOptions): SimulatedHost {
         ],
         disks: inventory && SPARE_DISK_TOOLS,
         abilities: { replication: true, poolKinds: new Set(['FILE', 'FILE_THIN']) },
-        transport: network.transport(name),
+        transport: withArchive(network.transport(name), { disk: host.archive, clock, log }),
         inventory: () => ({
           current: () => inventory,
           readings: () => undefined,
@@ -288,6 +299,8 @@ export function createHost(options: HostOptions): SimulatedHost {
       host.vms.powerOff()
       replicated.powerOff()
       rebootFakeDisk(disk)
+      if (boots % TORN_EVERY === 0) host.archive.tear()
+
       replicated.powerOn()
       boots++
       note(`${name} rebooted`)

@@ -33,10 +33,16 @@ export interface World {
   /** What connects the hosts' replicas. */
   readonly replication: FakeReplicationNetwork
   readonly disk: MemoryDisk
+  /**
+   * What a coordinator starts on; undefined while the store is lost. Only the nodes reach one that
+   * runs on another disk than `disk`.
+   */
+  servedDisk: MemoryDisk | undefined
   /** What the store held when an older cluster state replaced it. */
   diskBeforeRestore?: MemoryDisk
   /** The nodes that have not been destroyed. */
   hosts: readonly SimulatedHost[]
+  readonly destroyedNodes: readonly string[]
   /** The cluster state; undefined while no coordinator serves. */
   state(): StateView | undefined
   /** The notes and the cluster's events, oldest first. */
@@ -138,6 +144,10 @@ export function createWorld(seed: number, options: WorldOptions = {}): World {
     network,
     replication,
     disk,
+    servedDisk: disk,
+    get destroyedNodes() {
+      return hosts.filter((host) => !world.hosts.includes(host)).map(({ name }) => name)
+    },
     history: () =>
       notes.map(({ text, time }) => `${String(time - START_MS).padStart(8)} ms  ${text}`),
     hosts: [],
@@ -145,10 +155,10 @@ export function createWorld(seed: number, options: WorldOptions = {}): World {
     get incarnation() {
       return incarnation
     },
-    coordinator: () => terms?.current,
+    coordinator: () => (world.servedDisk === disk ? terms?.current : undefined),
     state() {
       try {
-        return terms?.current().pipeline.state
+        return world.coordinator()?.().pipeline.state
       } catch {
         return undefined
       }
@@ -159,16 +169,26 @@ export function createWorld(seed: number, options: WorldOptions = {}): World {
     async startCoordinator() {
       if (terms) return
 
+      const served = world.servedDisk
+      if (!served) throw new KeelsonError('UNAVAILABLE', 'the store is lost')
+
       const started = await startInProcess({
         clock,
         rng,
         log,
-        disk,
+        disk: served,
         store: {
           faults: { beforeCommit: storeFault, afterCommit },
           delay: { clock, delayMs: () => rng.next() * world.storeDelayMs },
         },
       })
+
+      // The store may have been lost during the start.
+      if (served !== world.servedDisk) {
+        served.crash()
+        void started.stop()
+        throw new KeelsonError('UNAVAILABLE', 'the store is lost')
+      }
 
       terms = started
       world.note('coordinator serves')
@@ -179,7 +199,7 @@ export function createWorld(seed: number, options: WorldOptions = {}): World {
       const dead = terms
       terms = undefined
       incarnation++
-      disk.crash()
+      world.servedDisk?.crash()
       network.disconnect()
       void dead.stop()
       world.note('coordinator crashed')

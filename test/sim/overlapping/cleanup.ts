@@ -1,11 +1,8 @@
 /** The work that is left to clients and to the administrator once no further faults occur. */
 
-import { updateVirtualMachineCommand } from '@keelson/coordinator/kinds'
 import { nodeLossImpact } from '../../../coordinator/src/kinds/cluster/node/remove-lost.ts'
 import { finishedCopies } from '../../../coordinator/src/testing/operations/imports.ts'
-import { ACTOR } from '../admin.ts'
 import { hasOnlyCopy, mayHaveOnlyCopy } from '../waits.ts'
-import { endShutdown } from './faults.ts'
 import type { Run } from './run.ts'
 
 /** Completes the downloads and uploads that their operations wait for. */
@@ -47,20 +44,6 @@ export async function releaseVolumes({ admin, volumes, world }: Run): Promise<vo
   }
 }
 
-/** A backup can be from a shutdown, and a restore halts the VMs that it does not find running. */
-export async function startRestoredVms(run: Run): Promise<void> {
-  await endShutdown(run)
-
-  for (const name of run.restoredVms ?? []) {
-    if (run.world.state()?.virtualMachines.get(name)?.spec.runPolicy !== 'Halted') continue
-
-    const update = { name, setLabels: {}, removeLabels: [], expectedResourceVersion: 0 }
-    await run.admin.sendCommand((admission) =>
-      updateVirtualMachineCommand(admission, ACTOR, { ...update, runPolicy: 'Always' }),
-    )
-  }
-}
-
 /** Runs `node delete --lost`, and returns the volumes that it announced as lost. */
 export async function deleteDestroyedNode(run: Run, node: string): Promise<string[]> {
   const { admin, world } = run
@@ -74,9 +57,7 @@ export async function deleteDestroyedNode(run: Run, node: string): Promise<strin
   })
 
   // The administrator believes the announcement, so a false one would cost a healthy volume.
-  for (const volume of run.wasRestored
-    ? []
-    : lost.flatMap((name) => state.volumes.get(name) ?? [])) {
+  for (const volume of lost.flatMap((name) => state.volumes.get(name) ?? [])) {
     if (hasOnlyCopy(world, volume, node) || mayHaveOnlyCopy(world, volume, node)) continue
 
     world.report(`false loss: ${volume.meta.name} is announced as lost with ${node}`)

@@ -5,7 +5,7 @@ import { sleep } from '@keelson/shared/runtime'
 import { ACTOR } from '../admin.ts'
 import { TOKEN_HASH } from '../host.ts'
 import { all, type Repair } from '../injector.ts'
-import { describesStorageOf } from './restored.ts'
+import { loseStore } from '../recovery.ts'
 import { pause, pick, type Run } from './run.ts'
 
 /** Begins a fault, and returns its repair unless it is permanent. */
@@ -38,7 +38,8 @@ export const FAULTS = {
   reinstall,
   destroy,
   shutDown,
-  restore,
+  loseAndRecover,
+  rollBackAndRecover,
 } satisfies Record<string, Fault>
 
 function otherNode({ world }: Run, node: string): string {
@@ -98,9 +99,9 @@ async function deleteLivingNode(run: Run, node: string): Promise<void> {
 }
 
 /** The replicas, as "node/volume", that are connected to `node` and can report that promptly. */
-function witnessesOf({ wasRestored, world }: Run, node: string): string[] {
+function witnessesOf({ world }: Run, node: string): string[] {
   const { hosts, network, storeDelayMs } = world
-  if (wasRestored || storeDelayMs > SAMPLE_MS) return []
+  if (storeDelayMs > SAMPLE_MS) return []
 
   const reporting = hosts.filter(
     ({ isConnected, name, poolDelayMs }) =>
@@ -188,16 +189,27 @@ export async function endShutdown({ admin, world }: Run): Promise<void> {
   })
 }
 
-/** Backs up the cluster state at this very step, and restores it later. */
-async function restore(run: Run): Promise<undefined> {
-  const { faults, world } = run
-  const backup = world.disk.clone()
-  world.note('the cluster state is backed up')
+/** Loses the store at this very step. Other faults go on until the recovery, and after it. */
+async function loseAndRecover(run: Run): Promise<undefined> {
+  if (!mayLoseStore(run)) return
 
+  const lost = loseStore(run)
+  await pause(run, 30_000)
+  await lost.recover()
+}
+
+/** Takes a snapshot of the store at this very step. A coordinator later runs on that. */
+async function rollBackAndRecover(run: Run): Promise<undefined> {
+  const snapshot = run.world.disk.clone()
   await pause(run, 60_000)
-  if (!world.state() || run.wasRestored) return
+  if (!mayLoseStore(run)) return
 
-  run.wasRestored = true
-  run.restoredVms = run.vms.filter((vm) => describesStorageOf(vm, backup, world.disk))
-  faults.restore(backup)
+  const lost = loseStore(run)
+  lost.rollBack(snapshot)
+  await pause(run, 60_000)
+  await lost.recover()
+}
+
+function mayLoseStore({ world }: Run): boolean {
+  return world.servedDisk === world.disk
 }

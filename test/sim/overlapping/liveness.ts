@@ -15,7 +15,6 @@ import { missingWrites } from '../journal.ts'
 import { isInRemoteClass } from '../local-access.ts'
 import { hasOnlyCopy, mayHaveOnlyCopy, needsFencing } from '../waits.ts'
 import type { World } from '../world.ts'
-import type { Run } from './run.ts'
 
 type Waiter = VirtualMachine | Volume
 
@@ -126,15 +125,6 @@ export function checkRepaired(run: Cluster): string[] {
     ...checkMoments(run.world),
     ...checkSnapshotCopies(run.world),
   ]
-}
-
-/** After a restore, each VM whose storage has not changed since the backup must write. */
-export function checkRestored(run: Run): string[] {
-  if (!run.world.state()) return ['no coordinator serves']
-
-  return idleVms(run)
-    .filter(({ meta }) => run.restoredVms?.includes(meta.name))
-    .map((vm) => `VM down after the restore: ${describeVm(vm)}`)
 }
 
 function checkVolume({ host, world }: Cluster, volume: Volume): string[] {

@@ -13,9 +13,6 @@ export interface Run extends Cluster {
   readonly vms: string[]
   /** Does not wait for the cluster to recover. */
   readonly isSafetyOnly: boolean
-  wasRestored?: boolean
-  /** The VMs whose storage the restored cluster state describes correctly. */
-  restoredVms?: readonly string[]
   destroyedNode?: string | undefined
   newName(prefix: string): string
 }

@@ -5,15 +5,9 @@ import { startCluster } from '../cluster.ts'
 import type { Repair } from '../injector.ts'
 import { drawClass, remoteClassCommand } from '../local-access.ts'
 import type { Verdict } from '../simulate.ts'
-import {
-  deleteDestroyedNode,
-  deleteVolumes,
-  finishTransfers,
-  releaseVolumes,
-  startRestoredVms,
-} from './cleanup.ts'
+import { deleteDestroyedNode, deleteVolumes, finishTransfers, releaseVolumes } from './cleanup.ts'
 import { FAULTS } from './faults.ts'
-import { checkFailover, checkRepaired, checkRestored, fenceIfRequired } from './liveness.ts'
+import { checkFailover, checkRepaired, fenceIfRequired } from './liveness.ts'
 import { COMMANDS, cancelOperation, OPERATIONS, pickSubject, reattach } from './operations.ts'
 import { anyNode, drawSubset, type Mix, pause, pick, type Run, repeat } from './run.ts'
 
@@ -31,17 +25,40 @@ type FaultName = keyof typeof FAULTS
 
 const FAULT_NAMES = Object.keys(FAULTS) as FaultName[]
 
+const STORE_LOSSES: readonly FaultName[] = ['loseAndRecover', 'rollBackAndRecover']
+
 /** Every fault and every operation. */
 export const GENERAL_MIX: Mix = mixOf(FAULT_NAMES)
 
-/** The same, but the cluster state is never restored from a backup. */
-export const MIX_WITHOUT_RESTORES: Mix = mixOf(FAULT_NAMES.filter((name) => name !== 'restore'))
+/** The same, but the store is never lost or rolled back. */
+export const MIX_WITHOUT_RESTORES: Mix = mixOf(
+  FAULT_NAMES.filter((name) => !STORE_LOSSES.includes(name)),
+)
+
+/** The same as the first, but every seed loses its store, often several times. */
+export const RECOVERY_MIX: Mix = {
+  ...GENERAL_MIX,
+  startActors: (run) => Promise.all([GENERAL_MIX.startActors(run), loseStores(run)]),
+}
 
 function mixOf(faults: readonly FaultName[]): Mix {
   return {
     drawVms: (rng) => pick(rng, [['web'], ['web', 'db']]),
     startActors: (run) => startActors(run, faults),
   }
+}
+
+/** Half of the losses strike during a command. */
+function loseStores(run: Run): Promise<void> {
+  const { admin, world } = run
+  return repeat(run, 60_000, async () => {
+    if (world.rng.next() < 0.5) {
+      await Promise.race([admin.nextCommand(), pause(run, 20_000)])
+      await pause(run, pick(world.rng, [20, 200, 2_000]))
+    }
+
+    await FAULTS[pick(world.rng, STORE_LOSSES)](run, anyNode(run))
+  })
 }
 
 let runs = 0
@@ -108,13 +125,10 @@ async function runPhases(run: Run, mix: Mix, faultMs: number, end: AbortControll
   faults.repair((nodes) => !nodes.includes(broken))
   world.note(`only ${broken} stays broken`)
 
-  // A restored cluster starts no VM until every node has reported.
-  if (run.wasRestored) await clock.run(FAILOVER_MS)
-  else await expectFailover(run, broken, { mayAwaitProof: true })
+  await expectFailover(run, broken, { mayAwaitProof: true })
   if (problems.size > 0) return
 
-  const awaitedProof =
-    !run.wasRestored && !run.isSafetyOnly && checkFailover(run, broken).length > 0
+  const awaitedProof = !run.isSafetyOnly && checkFailover(run, broken).length > 0
 
   faults.repair()
   world.note('everything is repaired')
@@ -123,11 +137,7 @@ async function runPhases(run: Run, mix: Mix, faultMs: number, end: AbortControll
   const lost = run.destroyedNode ? await complete(deleteDestroyedNode(run, broken)) : []
   await expectEventually(run, async () => {
     await Promise.all([finishTransfers(run), releaseVolumes(run), deleteVolumes(run, lost)])
-    if (!run.wasRestored) return checkRepaired(run)
-
-    await startRestoredVms(run)
-
-    return checkRestored(run)
+    return checkRepaired(run)
   })
 
   if (problems.size > 0 || !awaitedProof || run.destroyedNode) return

@@ -34,7 +34,7 @@ export function isHealthy(run: Run, subject: string): boolean {
     case 'pool':
       return isSound(name)
     case 'vm':
-      return run.isWriting(name) && run.guestsOf(name).every(isSound) && !hasLostDisk(run, name)
+      return run.isWriting(name) && run.guestsOf(name).every(isSound)
     case 'volume': {
       const volume = run.world.state()!.volumes.get(name)!
       const nodes = volume.status.replicas.map(({ node }) => node)
@@ -59,16 +59,6 @@ function hasEveryCopy({ host }: Run, volume: Volume): boolean {
   return volume.status.replicas
     .filter((replica) => isDiskful(replica) && replica.phase !== 'Deleting')
     .every(({ node }) => volumesOn(host(node)).some(({ uid }) => uid === contentUidOf(volume)))
-}
-
-/** A restored spec can name a disk that was deleted since, so the VM could not start again. */
-function hasLostDisk({ wasRestored, world }: Run, vm: string): boolean {
-  if (!wasRestored) return false
-
-  const { virtualMachines, volumes } = world.state()!
-  const stored = new Set(world.hosts.flatMap(volumesOn).map(({ uid }) => uid))
-  const { disks } = virtualMachines.get(vm)!.status
-  return disks.some(({ volume }) => !stored.has(contentUidOf(volumes.get(volume)!)))
 }
 
 function isConnected({ world }: Run, volume: Volume): boolean {

@@ -1,0 +1,109 @@
+import { expect, it } from 'vitest'
+import { loseStore } from '../recovery.ts'
+import { runScenario, type Scenario } from '../scenario.ts'
+
+/** Returns once a coordinator serves the recovered state. */
+async function recover({ complete, until, world }: Scenario, lost: ReturnType<typeof loseStore>) {
+  const summary = await complete(lost.recover())
+  await until(() => world.state())
+  return summary
+}
+
+function guestOf({ guestsOf, host }: Scenario, vm: string): unknown {
+  return [...host(guestsOf(vm)[0]!).vms.guests.values()].find(({ name }) => name === vm)
+}
+
+it('continues a move after the store was lost, while the guest runs on', () =>
+  runScenario({}, async (scenario) => {
+    const { createVm, createVolume, isWriting, run, state, until, wait } = scenario
+    await createVm('web', 2)
+    await createVolume('data', { replicas: 2, nodes: ['n1', 'n2'], sizeBytes: 2 ** 35 })
+    await run('MoveReplica', { volume: 'data', fromNode: 'n1', toNode: 'n3', toPool: '' })
+    await wait(500)
+    const guest = guestOf(scenario, 'web')
+
+    const lost = loseStore(scenario)
+    await wait(10_000)
+    expect((await recover(scenario, lost)).waitingVolumes).toEqual([])
+    expect(state().runningOperations()).toMatchObject([{ kind: 'VolumeMove' }])
+
+    await until(() => state().volumes.get('data')!.status.replicas.length === 2)
+    expect(state().volumes.get('data')!.status.replicas).toMatchObject([
+      { node: 'n2', phase: 'Ready' },
+      { node: 'n3', phase: 'Ready' },
+    ])
+    expect(guestOf(scenario, 'web')).toBe(guest)
+    expect(isWriting('web')).toBe(true)
+  }))
+
+it('keeps the archives while a coordinator runs on a snapshot, and then recovers a later VM', () =>
+  runScenario({}, async (scenario) => {
+    const { createVm, isWriting, state, wait, world } = scenario
+    const snapshot = world.disk.clone()
+    await createVm('web', 2)
+    await wait(1_000)
+    const guest = guestOf(scenario, 'web')
+    const logs = world.hosts.map(({ archive }) => archive.read())
+
+    const lost = loseStore(scenario)
+    lost.rollBack(snapshot)
+    await wait(120_000)
+    expect(world.hosts.map(({ archive }) => archive.read())).toEqual(logs)
+
+    await recover(scenario, lost)
+    await wait(30_000)
+    expect(state().virtualMachines.get('web')?.status.phase).toBe('Running')
+    expect(guestOf(scenario, 'web')).toBe(guest)
+    expect(isWriting('web')).toBe(true)
+  }))
+
+it.each([
+  ['its own VM', 2, true],
+  ['its own VM of three replicas', 3, true],
+  ['the VM of its peer', 2, false],
+])('waits for a missing keeper that has written alone to %s', (_, replicas, isOwn) =>
+  runScenario({}, async (scenario) => {
+    const { attempt, createVm, faults, guestsOf, isWriting, run, state, until, wait } = scenario
+    const first = await createVm('web', replicas)
+    const members = state()
+      .volumes.get('web-root')!
+      .status.replicas.map(({ node }) => node)
+
+    const alone = isOwn ? first : members.find((node) => node !== first)!
+    await wait(5_000)
+
+    // The coordinator runs on that node's server, which is cut off from the others.
+    const others = ['n1', 'n2', 'n3'].filter((node) => node !== alone)
+    const reconnects = others.map((node) => faults.cutControl(node))
+    faults.cutReplication(alone)
+    await wait(20_000)
+    await until(() => isWriting('web') && guestsOf('web').includes(alone))
+
+    const lost = loseStore(scenario)
+    faults.destroy(alone)
+    for (const reconnect of reconnects) reconnect()
+    expect((await recover(scenario, lost)).waitingVolumes).toEqual(['web-root'])
+
+    await wait(200_000)
+    expect(isWriting('web')).toBe(false)
+    expect(await attempt('LoseNode', { node: alone, acceptDataLoss: false })).toBeDefined()
+
+    await run('ConfirmNodeOff', { node: alone, why: 'it has burnt' })
+    await run('LoseNode', { node: alone, acceptDataLoss: true })
+    await until(() => isWriting('web'))
+  }),
+)
+
+it('lets a VM of three replicas write on without a missing keeper that was not its node', () =>
+  runScenario({}, async (scenario) => {
+    const { createVm, faults, isWriting, wait } = scenario
+    const node = await createVm('web', 3)
+    await wait(5_000)
+
+    const lost = loseStore(scenario)
+    faults.destroy(node === 'n1' ? 'n2' : 'n1')
+    expect((await recover(scenario, lost)).waitingVolumes).toEqual([])
+
+    await wait(60_000)
+    expect(isWriting('web')).toBe(true)
+  }))
