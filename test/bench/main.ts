@@ -25,6 +25,7 @@ const USUAL = [
   'store',
   'creates',
   'audit',
+  'archive',
   'many-volumes',
   'volumes',
   'coordinators',

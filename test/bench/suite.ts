@@ -7,6 +7,7 @@ import { type Measured, type Note, short } from './figures.ts'
 const SUITES: Readonly<Record<string, () => Promise<(note: Note) => Promise<void>>>> = {
   agent: async () => (await import('./agent.ts')).benchAgent,
   apps: async () => (await import('./apps.ts')).benchApps,
+  archive: async () => (await import('./archive.ts')).benchArchive,
   backups: async () => (await import('./backups.ts')).benchBackups,
   'sparse-restore': async () => (await import('./backups.ts')).benchSparseRestore,
   console: async () => (await import('./console.ts')).benchConsole,
