@@ -189,7 +189,7 @@ export const OTHER_METHODS: Readonly<Record<string, string>> = {
   'sends current data to the caller, and stores nothing under a name': `
     BackupCluster CaptureScreen ExportVolume OpenConsole OpenDisplay OpenSsh TracePackets`,
   'stores data by its checksum or offset': 'RecordImportProgress UploadImageFile WriteImportChunk',
-  'asks real agents for its source; see test/e2e/adopt.test.ts': 'AdoptVolume DeleteForeignVolume',
+  'asks real agents for its source; see test/e2e/adopt.test.ts': 'AdoptVolume',
   'chooses new names itself': 'RunSchedule',
   'writes to an existing object each time; see retries.test.ts and boot-disk.test.ts': `
     ReinstallVirtualMachine RescueVirtualMachine RollbackSnapshot RollbackVirtualMachine`,

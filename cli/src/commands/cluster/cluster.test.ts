@@ -160,6 +160,14 @@ describe('cluster backup create', () => {
 })
 
 describe('cluster restore', () => {
+  it('with --data and without the launcher, prints the command to run instead', async () => {
+    const { code, stderr } = await cluster.run('cluster restore /b --data /d')
+    expect([code, stderr]).toEqual([
+      1,
+      expect.stringContaining('keelson-coordinator restore --data /d /b'),
+    ])
+  })
+
   it.each([
     ['keelson.backup', 'name the servers as ssh://HOST'],
     ['ssh://127.0.0.1:1 one.backup two.backup', 'at most one backup'],

@@ -1,5 +1,7 @@
 /** `keelson cluster restore`: bring the cluster state back from the nodes' archives or a backup. */
+
 import { resolve } from 'node:path'
+import { KeelsonError } from '@keelson/shared/errors'
 import { exists } from '@keelson/shared/exec'
 import { usageError } from '../../../errors/index.ts'
 import {
@@ -24,7 +26,7 @@ export const restore: Verb = defineVerb({
     'has no quorum, and rolls the state forward to its last change. VMs keep running. A backup ' +
     'of any age supplies the key and the image files, and is loaded as it is if no node has an ' +
     'archive. Repeat the command to resume it. If no named server has a coordinator, the first ' +
-    'one gets one. With --data, this is "keelson-coordinator restore" on the local machine.',
+    'one gets one.',
   args: { sources: optionalArguments('SSH addresses, such as ssh://n1, and at most one backup') },
   flags: {
     keyFile: text('file', 'archive key (default: the saved one, or the one in a backup)', {
@@ -36,6 +38,9 @@ export const restore: Verb = defineVerb({
     follow: text('node', 'node whose history to keep, if the archives have diverged'),
     withoutArchive: toggle('load the backup as it is, and give up the later changes'),
     keepTokens: toggle('keep the tokens of a backup that is loaded as it is'),
+    data: text('directory', 'run "keelson-coordinator restore" on this local data directory', {
+      complete: 'file',
+    }),
     yes: yesFlag,
     ...newServerFlags,
   },
@@ -45,6 +50,8 @@ export const restore: Verb = defineVerb({
     'cluster restore ssh://n1 ssh://n2 --off n3',
   ],
   async run({ args: { sources }, flags, session }) {
+    if (flags.data !== undefined) throw launcherBypassed(flags.data, sources)
+
     const urls = sources.filter((source) => source.startsWith('ssh://'))
     const [backup, another] = sources.filter((source) => !urls.includes(source))
     if (urls.length === 0 || another !== undefined) {
@@ -74,6 +81,13 @@ export const restore: Verb = defineVerb({
     })
   },
 })
+
+/** The CLI must not import the coordinator's code, so the launcher passes this form to it. */
+function launcherBypassed(dataDirectory: string, files: readonly string[]): KeelsonError {
+  return new KeelsonError('UNIMPLEMENTED', '--data is a flag of keelson-coordinator', {
+    details: [`keelson-coordinator restore --data ${dataDirectory} ${files.join(' ')}`],
+  })
+}
 
 /** The absolute path of a given file. Raises INVALID_ARGUMENT if it does not exist. */
 export async function localFile(
