@@ -150,6 +150,22 @@ it('accepts only when each node has reported or is confirmed to be off', async (
   expect(nodesWithGuests(cluster)).toEqual([])
 })
 
+it('does not accept while a node that the state lacks may have a replica', async () => {
+  await using cluster = await startCluster()
+  const backup = await cluster.records()
+  for (const key of backup.keys()) {
+    if (/^\w+\/n2(\/|$)/.test(key)) backup.delete(key)
+  }
+
+  await backUp(cluster)
+  await restoreBackup(cluster, backup)
+  await cluster.connect(cluster.agents.filter(({ node }) => node !== 'n2'))
+
+  expect((await reportOf(cluster)).missingNodes).toEqual(['n2'])
+  await expect(cluster.call('AcceptDifferences', {})).rejects.toThrow('"n2" has not reported')
+  await cluster.call('AcceptDifferences', { offNodes: ['n2'] })
+})
+
 it('does not trust the replicas of nodes that have all lost their ledgers', async () => {
   await using cluster = await startCluster()
   await restoreBackup(cluster, await backUp(cluster))
@@ -170,7 +186,8 @@ it('holds only the node that claims a position which no coordinator has issued',
   expect(await reportOf(cluster)).toMatchObject({ onHold: false, aheadNodes: ['n3'] })
   await createTenant(cluster)
 
-  await cluster.call('RevokeNodeCertificate', { node: 'n3' })
+  const { admission, pipeline } = cluster.term()
+  await pipeline.submit(admission.plain('RevokeNodeCertificate', 'user/test', { node: 'n3' }))
   expect(await reasonsOf(cluster)).not.toContain('NodeAhead')
 })
 

@@ -13,9 +13,19 @@ export const doubtedNodes = createSelection(
   ({ ahead, awaitsReport }: NodeRecord) => awaitsReport === true || ahead !== undefined,
 )
 
+/** Prefix of a condition that only 0.5.0 set, on each replica after a restore. */
+export const UNCONFIRMED_REPLICA = 'UnconfirmedReplica.'
+
 /** Whether 0.5.0 has marked the volume as having replicas that a restored state got wrong. */
 export function hasOldRestoreMark({ status }: Volume): boolean {
-  return status.conditions.some(({ type }) => /^(FormerPeer|UnrecordedWriter)\./.test(type))
+  return status.conditions.some(({ reason, type }) => {
+    if (reason !== 'Restored') return false
+    if (/^(FormerPeer|UnrecordedWriter)\./.test(type)) return true
+
+    // This one only kept Outdated replicas from being made UpToDate.
+    const isOutdated = status.replicas.some(({ replication }) => replication?.disk === 'Outdated')
+    return type.startsWith(UNCONFIRMED_REPLICA) && isOutdated
+  })
 }
 
 const markedVolumes = createSelection(hasOldRestoreMark)

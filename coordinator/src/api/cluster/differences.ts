@@ -79,7 +79,7 @@ function rehearse({ admission, pipeline: { state } }: Parts, survey: Survey): Di
   }
 
   const differences = [...found.keys()].sort().map((key) => found.get(key)!)
-  const missingNodes = [...survey.absent]
+  const missingNodes = [...survey.absent, ...survey.unknown]
   return {
     id: hash('sha256', JSON.stringify([differences, missingNodes])).slice(0, 16),
     onHold: isClusterOnHold(state),
@@ -140,16 +140,18 @@ function changedMeanwhile(): KeelsonError {
 /** A node that runs unseen could have any VM, and the newest data of any volume. */
 function requireAllAccountedFor(
   { dispatcher, pipeline: { state } }: Parts,
-  { absent, doubted }: Survey,
+  { absent, doubted, unknown }: Survey,
   offNodes: readonly string[],
 ): void {
   if (doubted.size === 0) {
     throw new KeelsonError('FAILED_PRECONDITION', 'no node is ahead of the cluster state')
   }
 
-  for (const node of new Set([...offNodes, ...absent])) {
+  for (const node of new Set([...offNodes, ...absent, ...unknown])) {
     const isConnected = dispatcher.presence(node)?.connected === true
-    if (!state.nodes.has(node)) throw new KeelsonError('NOT_FOUND', `node "${node}" does not exist`)
+    if (!state.nodes.has(node) && !unknown.has(node)) {
+      throw new KeelsonError('NOT_FOUND', `node "${node}" does not exist`)
+    }
 
     if (isConnected && offNodes.includes(node)) {
       throw new KeelsonError('FAILED_PRECONDITION', `node "${node}" is connected, and so not off`)
@@ -159,7 +161,7 @@ function requireAllAccountedFor(
 
     const remedy = isConnected
       ? 'try again in a moment, or upgrade its agent if that is older than the coordinator'
-      : `start its agent or, if it is powered off, add: --off ${node}`
+      : `${unknown.has(node) ? 'enroll it again' : 'start its agent'} or, if it is powered off, add: --off ${node}`
 
     throw new KeelsonError('FAILED_PRECONDITION', `node "${node}" has not reported what it has`, {
       details: [remedy],

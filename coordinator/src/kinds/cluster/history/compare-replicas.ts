@@ -51,7 +51,10 @@ export function whyReplicasDiffer(
   if (unfinished) return unfinished
 
   const found = foundReplicas(survey, volume)
-  const witnesses = [...survey.doubted].filter((node) => hasOrders(survey, node))
+  const witnesses = [...volume.status.replicas, ...found]
+    .map(({ node }) => node)
+    .filter((node) => survey.doubted.has(node) && hasOrders(survey, node))
+
   const differing = witnesses.find((node) => differsOn(state, survey, volume, node))
   if (differing) return `its replicas have changed, as ${differing} shows`
 

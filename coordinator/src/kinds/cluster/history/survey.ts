@@ -53,6 +53,8 @@ export interface Survey {
   readonly doubted: ReadonlySet<string>
   /** Those of them that have no report. */
   readonly absent: ReadonlySet<string>
+  /** The nodes that those in doubt replicate with, but that the state lacks. */
+  readonly unknown: ReadonlySet<string>
   readonly reports: ReadonlyMap<string, LedgerReport>
   /** By the UID of their content. */
   readonly replicas: ReadonlyMap<string, readonly FoundReplica[]>
@@ -80,8 +82,13 @@ export function surveyNodes(state: StateView, reports: ReadonlyMap<string, Ledge
     guestsOn(node, report).concat(unmanagedGuestsOn(state, node)),
   )
 
+  const peers = replicas
+    .filter(({ node }) => isStateOld && doubted.has(node))
+    .flatMap(({ order }) => order.replication?.peers.map(({ node }) => node) ?? [])
+
   return {
     isStateOld,
+    unknown: new Set(peers.filter((name) => !state.nodes.has(name)).sort()),
     doubted,
     absent: new Set([...doubted].filter((name) => !reports.has(name)).sort()),
     reports,

@@ -23,7 +23,7 @@ import {
   runningOperation,
   takeStep,
 } from '../../../operations/index.ts'
-import type { Draft, StateView } from '../../../state/index.ts'
+import { type Draft, type StateView, UNCONFIRMED_REPLICA } from '../../../state/index.ts'
 import { refuseStillDeleting, requireFound } from '../../common/lookup.ts'
 import { updateRecoveryOrder } from './all-outdated.ts'
 import { announceSafetyChanges } from './announce.ts'
@@ -175,6 +175,8 @@ export function putVolume(draft: Draft, updated: Volume): void {
     if (type.startsWith(DETACHING_FROM)) {
       return attachments.some(({ node }) => type === DETACHING_FROM + node)
     }
+
+    if (type.startsWith(UNCONFIRMED_REPLICA)) return false
 
     // The Healed condition says why healing is blocked. It ends once the volume is Ready.
     return type !== HEALED || phase !== 'Ready'
