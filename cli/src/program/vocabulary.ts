@@ -62,6 +62,7 @@ export const VERBS: Readonly<Record<string, string>> = {
   resume: 'return to service after suspend or drain',
   run: 'start scheduled work now',
   cancel: 'end running work',
+  confirm: 'approve a held action',
   accept: 'agree to what a report says will happen',
 
   init: 'set up a new cluster',
