@@ -24,6 +24,12 @@ describe.each(['etcd', 'the embedded store'])('a cluster on %s', (store) => {
     return ran.json()
   }
 
+  /** Changes are refused until the nodes have connected. */
+  async function untilAccepted(line: string): Promise<void> {
+    const outcome = async (): Promise<Ran> => cluster.keelson(...line.split(' '))
+    await expect.poll(outcome, { interval: 1_000 }).toMatchObject({ code: 0 })
+  }
+
   /** "@NAME" is a path in the cluster's directory. No call names the store. */
   function restore(line: string): Promise<Ran> {
     const words = line.split(' ').map((word) => word.replace(/^@(.*)/, cluster.path('$1')))
@@ -42,12 +48,19 @@ describe.each(['etcd', 'the embedded store'])('a cluster on %s', (store) => {
     await coordinator.stop()
     if (!endpoint) return rm(join(cluster.dataOf(0), 'store'), { recursive: true })
 
-    const wipe = ['--endpoints', endpoint, 'del', '--prefix', '']
-    expect(await execute('/usr/bin/etcdctl', wipe, {})).toMatchObject({ code: 0 })
+    const everything = JSON.stringify({ key: 'AA==', range_end: 'AA==' })
+    const url = `http://${endpoint}/v3/kv/deleterange`
+    expect(await (await fetch(url, { method: 'POST', body: everything })).json()).toHaveProperty(
+      'deleted',
+    )
   }
 
   async function start(): Promise<void> {
     coordinator = cluster.startCoordinator()
+
+    // The coordinator may have to replace the token in the context first.
+    const exitCode = async (): Promise<number> => (await cluster.keelson('tenant', 'list')).code
+    await expect.poll(exitCode, { interval: 1_000 }).toBe(0)
     await cluster.untilOnline(NODES.length)
   }
 
@@ -115,7 +128,7 @@ describe.each(['etcd', 'the embedded store'])('a cluster on %s', (store) => {
     expect(await restore(`${ARCHIVES} --archive-key @key`)).toMatchObject({ code: 0, stderr: '' })
     await start()
 
-    await ask('volume resize shop/db --size 16MiB')
+    await untilAccepted('volume resize shop/db 16MiB')
     expect((await readFile(device)).toString('utf8', 0, 8)).toBe('precious')
     expect((await asRevoked()).stderr).toMatch(/token/)
     await ask('cluster verify')
@@ -134,7 +147,7 @@ describe.each(['etcd', 'the embedded store'])('a cluster on %s', (store) => {
     expect((await restore(`${ARCHIVES} @backup`)).stdout).toContain('Roll cluster')
     await start()
     expect((await ask('volume show shop/db')).volume.spec.sizeBytes).toBe(String(16 * 2 ** 20))
-    await ask('tenant create other')
+    await untilAccepted('tenant create other')
   })
 
   it('keeps a store that is newer than the archives', async () => {

@@ -185,7 +185,8 @@ export const OTHER_METHODS: Readonly<Record<string, string>> = {
   'issues or shows credentials': `
     BeginBrowserSignIn BeginDeviceSignIn CreateJoinToken CreateKubeconfig CreateSignInCode
     CreateUserToken FinishBrowserSignIn FinishDeviceSignIn GetAppSecret GetCaStatus ListJoinTokens
-    ListUserTokens RetireCa RevealRecoveryKey RevokeNodeCertificate RotateCa SignIn SignOut`,
+    ListUserTokens RetireCa RevealArchiveKey RevealRecoveryKey RevokeNodeCertificate RotateCa
+    SignIn SignOut`,
   'sends current data to the caller, and stores nothing under a name': `
     BackupCluster CaptureScreen ExportVolume OpenConsole OpenDisplay OpenSsh TracePackets`,
   'stores data by its checksum or offset': 'RecordImportProgress UploadImageFile WriteImportChunk',

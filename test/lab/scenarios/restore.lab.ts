@@ -1,8 +1,8 @@
 /** `cluster restore` over SSH, on real systemd, etcd, coordinators and agents in containers. */
 import { execFileSync } from 'node:child_process'
-import { copyFile } from 'node:fs/promises'
+import { copyFile, writeFile } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
-import { afterAll, beforeAll, expect, it } from 'vitest'
+import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { type CommandResult, type Containers, startContainers } from '../containers.ts'
 import { itInFull } from './in-full.ts'
 
@@ -30,8 +30,9 @@ async function keelson(line: string, ...steps: RegExp[]): Promise<string> {
   return stdout
 }
 
-async function destroyEtcd(): Promise<void> {
-  await onAll('systemctl stop keelson-etcd && rm -r /var/lib/keelson-etcd/member')
+async function destroyEtcd(names: readonly string[]): Promise<void> {
+  const script = 'systemctl stop keelson-etcd && rm -r /var/lib/keelson-etcd/member'
+  for (const name of names) await on(name, script)
 }
 
 /** A change is accepted only once every node has confirmed the coordinator's history. */
@@ -42,52 +43,110 @@ async function expectWorking(members: readonly string[], tenant: string): Promis
   await expect.poll(async () => (await run(`tenant create ${tenant}`)).code).toBe(0)
 }
 
-beforeAll(async () => {
-  const release = execFileSync(join(ROOT, 'deploy/pack-coordinator'), { encoding: 'utf8' }).trim()
-  lab = await startContainers({ names: NAMES })
-  await copyFile(release, join(lab.directory, 'this.tgz'))
+/** Starts the servers, sets their control plane up, and makes each a node. */
+function withCluster(names: readonly string[], setUp: () => Promise<void>): void {
+  beforeAll(async () => {
+    const release = execFileSync(join(ROOT, 'deploy/pack-coordinator'), { encoding: 'utf8' })
+    lab = await startContainers({ names })
+    await copyFile(release.trim(), join(lab.directory, 'this.tgz'))
+    await setUp()
+    for (const name of names) await keelson(`node add --agent-only @${name} --name ${name}`)
+  })
+  afterAll(() => lab?.stop())
+}
 
-  const setUp = join(import.meta.dirname, 'set-up-control-plane.ts')
-  const servers = NAMES.map((name) => `${name}=${lab.server(name).address}`)
-  expect(await lab.exec([process.execPath, setUp, 'this.tgz', ...servers])).toMatchObject({
-    code: 0,
+async function setUpEtcd(names: readonly string[]): Promise<void> {
+  const script = join(import.meta.dirname, 'set-up-control-plane.ts')
+  const servers = names.map((name) => `${name}=${lab.server(name).address}`)
+  const { code, stderr } = await lab.exec([process.execPath, script, 'this.tgz', ...servers])
+  expect(code, stderr).toBe(0)
+}
+
+async function setUpByHand(): Promise<void> {
+  const { address, root } = lab.server('a')
+  await copyFile(join(lab.directory, 'this.tgz'), join(root, 'root/this.tgz'))
+  await on(
+    'a',
+    `useradd --system keelson
+    mkdir -p /opt/keelson /etc/keelson && tar -xzf /root/this.tgz -C /opt/keelson
+    cp /opt/keelson/deploy/systemd/keelson-coordinator.service /etc/systemd/system
+    echo 'OPTIONS=--advertise ${address} --servers ${address}:7443' >/etc/keelson/coordinator.env
+    systemctl enable --now keelson-coordinator
+    until [ -e /var/lib/keelson/config.yaml ]; do sleep 1; done`,
+  )
+
+  const context = join(lab.directory, '.config/keelson/config.yaml')
+  await copyFile(join(root, 'var/lib/keelson/config.yaml'), context)
+}
+
+describe('one server with the embedded store', () => {
+  withCluster(['a'], setUpByHand)
+
+  it('is back from the key alone after its data directory is lost', async () => {
+    await keelson('tenant create shop')
+    await writeFile(join(lab.directory, 'site.key'), await keelson('cluster archive-key export'))
+    await on('a', 'systemctl stop keelson-coordinator && rm -r /var/lib/keelson')
+
+    await keelson('cluster restore @a --key-file site.key --yes')
+    await keelson('tenant show shop')
+  })
+})
+
+describe('one server with etcd', () => {
+  withCluster(['a'], () => setUpEtcd(['a']))
+
+  it('rolls forward after a backup was loaded as it is, and etcd was destroyed', async () => {
+    await keelson('cluster backup create old.backup')
+    await keelson('tenant create shop')
+    await keelson('cluster restore @a old.backup --without-archive --yes')
+    expect(await keelson('tenant list -o name')).toBe('')
+
+    await destroyEtcd(['a'])
+    await keelson('cluster restore @a old.backup --yes')
+    await expectWorking(['a'], 'second')
+  })
+})
+
+describe('three servers', () => {
+  withCluster(NAMES, () => setUpEtcd(NAMES))
+
+  it('brings everything back after all etcd members are destroyed, although it is killed', async () => {
+    const created = await keelson('cluster token create --user eve --role admin -o json')
+    const { token, userToken } = JSON.parse(created)
+    await keelson('cluster backup create old.backup')
+    await keelson('tenant create shop')
+    await keelson(`cluster token delete ${userToken.id}`)
+    await destroyEtcd(NAMES)
+
+    expect((await run('cluster restore @a @b old.backup --yes')).stderr).toContain('--off c')
+    expect(await keelson(`${RESTORE} old.backup --dry-run`)).toMatch(/^Roll .*new etcd on a, b, c/s)
+    await onAll(
+      '! ls -d /etc/keelson-etcd/recovering /var/lib/keelson-restore* 2>/dev/null | grep .',
+    )
+
+    await keelson(`${RESTORE} old.backup`, /b: joining etcd/)
+    await expectWorking(NAMES, 'second')
+
+    const asEve = ['env', `KEELSON_TOKEN=${token}`, join(ROOT, 'keelson'), 'tenant', 'list']
+    expect((await lab.exec(asEve)).stderr).toMatch(/token/)
   })
 
-  for (const name of NAMES) await keelson(`node add --agent-only @${name} --name ${name}`)
-})
-afterAll(() => lab?.stop())
+  itInFull(
+    'rolls forward from the saved key, after an old backup was loaded as it is',
+    async () => {
+      await keelson('cluster upgrade --release this.tgz --no-agents')
+      await keelson(`${RESTORE} old.backup --without-archive`)
+      expect(await keelson('tenant list -o name')).toBe('')
 
-it('brings everything back after all etcd members are destroyed, although it is killed', async () => {
-  const created = await keelson('cluster token create --user eve --role admin -o json')
-  const { token, userToken } = JSON.parse(created)
-  await keelson('cluster backup create old.backup')
-  await keelson('tenant create shop')
-  await keelson(`cluster token delete ${userToken.id}`)
-  await destroyEtcd()
+      await keelson(RESTORE, /restoring the cluster state/)
+      await expectWorking(NAMES, 'third')
+    },
+  )
 
-  expect((await run('cluster restore @a @b old.backup --yes')).stderr).toContain('--off c')
-  expect(await keelson(`${RESTORE} old.backup --dry-run`)).toMatch(/^Roll .*new etcd on a, b, c/s)
-  await onAll('! ls -d /etc/keelson-etcd/recovering /var/lib/keelson-restore* 2>/dev/null | grep .')
-
-  await keelson(`${RESTORE} old.backup`, /b: joining etcd/)
-  await expectWorking(NAMES, 'second')
-
-  const asEve = ['env', `KEELSON_TOKEN=${token}`, join(ROOT, 'keelson'), 'tenant', 'list']
-  expect((await lab.exec(asEve)).stderr).toMatch(/token/)
-})
-
-itInFull('rolls forward from the saved key, after an old backup was loaded as it is', async () => {
-  await keelson('cluster upgrade --release this.tgz --no-agents')
-  await keelson(`${RESTORE} old.backup --without-archive`)
-  expect(await keelson('tenant list -o name')).toBe('')
-
-  await keelson(RESTORE, /restoring the cluster state/)
-  await expectWorking(NAMES, 'third')
-})
-
-itInFull('continues without a server that is confirmed off', async () => {
-  await destroyEtcd()
-  await lab.server('c').kill()
-  await keelson('cluster restore @a @b --off c --yes')
-  await expectWorking(['a', 'b'], 'fourth')
+  itInFull('continues without a server that is confirmed off', async () => {
+    await destroyEtcd(NAMES)
+    await lab.server('c').kill()
+    await keelson('cluster restore @a @b --off c --yes')
+    await expectWorking(['a', 'b'], 'fourth')
+  })
 })

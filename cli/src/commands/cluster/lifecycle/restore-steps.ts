@@ -5,7 +5,12 @@ import { isCode, KeelsonError } from '@keelson/shared/errors'
 import { exists } from '@keelson/shared/exec'
 import { endpointOf } from '@keelson/shared/model'
 import { createClient } from '../../../client/index.ts'
-import { type Credentials, parseContexts, saveCredentials } from '../../../context/index.ts'
+import {
+  type Credentials,
+  parseContexts,
+  readContextFile,
+  saveCredentials,
+} from '../../../context/index.ts'
 import {
   API_PORT,
   findRelease,
@@ -90,7 +95,7 @@ export async function restoreCluster(session: Session, request: RestoreRequest):
     }
   }
 
-  await updateContext(session, targets, !result.isRolledForward && !request.keepTokens)
+  await updateContext(session, targets)
 
   const { clusterId, isRolledForward, lines } = result
   const outcome = isRolledForward ? 'rolled forward' : 'restored from the backup'
@@ -200,59 +205,56 @@ async function announce(session: Session, { address, host }: RestoreServer): Pro
 }
 
 /** Waits for a leader, and gives the workstation its addresses and, if needed, a valid token. */
-async function updateContext(
-  session: Session,
-  { servers, store }: RestoreTargets,
-  replacesToken: boolean,
-): Promise<void> {
+async function updateContext(session: Session, { servers, store }: RestoreTargets): Promise<void> {
+  const { progress, terminal } = session
   const coordinators = servers.filter(({ role }) => role === 'coordinator')
 
   // The addresses in the context of a coordinator that was set up by hand may be local ones.
   if (store === 'Own') {
     const { installed, name } = coordinators[0]!
-    const hint = `copy the new admin token from ${installed.dataDirectory}/config.yaml on ${name}`
-    return replacesToken ? session.progress.note(hint) : undefined
+    const path = `${installed.dataDirectory}/config.yaml`
+    return progress.note(`If your token is refused, copy the admin token from ${path} on ${name}.`)
   }
 
   const addresses = coordinators.map(({ address }) => endpointOf(address, API_PORT))
   const credentials = await waitFor(session, 'a leader', async () => {
+    // Only a leader replaces the token in its context, so each server's has to be tried.
     for (const server of coordinators) {
-      const found = await readWorkingCredentials(session, server, addresses)
-      if (found) return found
+      const context = await readAdminContext(server)
+      const found = context && { ...context, servers: addresses }
+      if (found && (await tryCredentials(session, found)) === 'Accepted') return found
     }
 
     return undefined
   })
 
-  const { terminal } = session
-  const { name, path } = await saveCredentials(
-    terminal,
-    credentials,
-    session.context,
-    replacesToken,
-  )
-  if (replacesToken) session.progress.note(`the context "${name}" in ${path} has a new admin token`)
+  // Also after a roll forward: the workstation's token may be of the history that was given up.
+  const { name, path } = await saveCredentials(terminal, credentials, session.context)
+  const { contexts } = (await readContextFile(terminal))!
+  const { token } = contexts.find((one) => one.name === name)!
+  if ((await tryCredentials(session, { ...credentials, token })) !== 'Refused') return
+
+  await saveCredentials(terminal, credentials, name, /* replacesToken */ true)
+  progress.note(`the context "${name}" in ${path} has a new admin token`)
 }
 
-/** Only a leader replaces the token in its context, so each server's has to be tried. */
-async function readWorkingCredentials(
-  { terminal: { signal } }: Session,
-  server: RestoreServer,
-  servers: readonly string[],
-): Promise<Credentials | undefined> {
+async function readAdminContext(server: RestoreServer): Promise<Credentials | undefined> {
   const path = `${server.installed.dataDirectory}/config.yaml`
   const text = await runOn(server, `[ ! -e ${path} ] || cat ${path}`)
-  const [context] = text === '' ? [] : (await parseContexts(text, path)).contexts
-  if (!context) return undefined
+  return text === '' ? undefined : (await parseContexts(text, path)).contexts[0]
+}
 
-  const credentials = { ...context, servers }
+async function tryCredentials(
+  { terminal: { signal } }: Session,
+  credentials: Credentials,
+): Promise<'Accepted' | 'Refused' | 'NoLeader'> {
   const client = createClient({ ...credentials, warnings: [] }, { timeoutMs: PROBE_MS, signal })
   try {
     const { status } = await client.call(ClusterServiceService.getClusterStatus, {})
-    return status?.leader ? credentials : undefined
+    return status?.leader ? 'Accepted' : 'NoLeader'
   } catch (error) {
-    if (isCode(error, 'CANCELLED')) throw error
-    return undefined
+    signal.throwIfAborted()
+    return isCode(error, 'UNAUTHENTICATED') ? 'Refused' : 'NoLeader'
   } finally {
     client.close()
   }
