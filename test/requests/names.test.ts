@@ -325,9 +325,7 @@ describe('a shared network', () => {
     await call('CreateVirtualMachine', vm('mail', nic('/common')), 'lab')
 
     for (const hostnames of [['mail', 'mail.shop'], ['mail.lab']]) {
-      expect(itemSpecs('port')).toContainEqual(
-        expect.objectContaining({ hostnames }),
-      )
+      expect(itemSpecs('port')).toContainEqual(expect.objectContaining({ hostnames }))
     }
   })
 

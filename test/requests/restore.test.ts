@@ -3,7 +3,7 @@ import type { DifferenceReport } from '@keelson/shared/model'
 import { expect, it } from 'vitest'
 import { restoredWithoutLog } from '../../coordinator/src/kinds/index.ts'
 import { type Records, startCluster, type TestCluster } from './cluster.ts'
-import { createRoutedVm, EXTERNAL, network, nic, vm } from './examples.ts'
+import { createRoutedVm, EXTERNAL, network, nic, REMOTE_CLASS, vm } from './examples.ts'
 import { acceptDifferences, restoreBackup } from './restored.ts'
 
 const DISK = {
