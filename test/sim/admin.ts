@@ -102,6 +102,9 @@ export function createAdmin(world: World, mounts: Mounts): Admin {
     const sequence = positionOf(state)?.sequence ?? 0
     await committed
 
+    // As for a call of the API. Scenarios aim faults at the time before the nodes' orders.
+    void term.archive?.settled()
+
     const hasChanged = !command.dryRun && decision.writes.length > 0
     if (hasChanged) accepted.push({ type: command.type, time: world.clock.now(), sequence, build })
   }
@@ -135,7 +138,8 @@ export function createAdmin(world: World, mounts: Mounts): Admin {
       accepted = accepted.filter((command) => command.sequence <= sequence)
 
       const isIdle = repeating.length === 0
-      repeating.push(...lost)
+      // A node that was off then may be running now.
+      repeating.push(...lost.filter(({ type }) => type !== 'ConfirmNodeOff'))
       if (isIdle) void repeat()
       return lost
     },

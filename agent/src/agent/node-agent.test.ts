@@ -85,7 +85,12 @@ describe('the agent of a real node', () => {
 
     const directory = join(root, 'agent')
     expect((await stat(directory)).mode & 0o777).toBe(0o700)
-    expect((await readdir(directory)).sort()).toEqual(['identity.json', 'lock', 'machine.key'])
+    expect((await readdir(directory)).sort()).toEqual([
+      'archive',
+      'identity.json',
+      'lock',
+      'machine.key',
+    ])
   })
 
   it('does not share its data directory with a second agent', async () => {

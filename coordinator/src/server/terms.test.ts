@@ -137,7 +137,12 @@ describe("a coordinator's first leadership term", () => {
       const { disk, start } = bench()
       const store = openMemoryStore(disk)
       const value = JSON.stringify({ v: 1, r: { clusterId: 'c1', createdAt: 0, ...old } })
-      const operations = [{ type: 'put', key: 'cluster/info', value }] as const
+      const ca = JSON.stringify({ v: 1, r: { certificatePem: 'CA', privateKeyPem: 'key' } })
+      const operations = [
+        { type: 'put', key: 'cluster/info', value },
+        { type: 'put', key: 'authority/ca', value: ca },
+      ] as const
+
       await store.commit({ guards: [], operations })
       const revision = await store.commit({ guards: [], operations })
       await store.close()

@@ -6,6 +6,7 @@ import { ACTOR } from '../admin.ts'
 import { TOKEN_HASH } from '../host.ts'
 import { all, type Repair } from '../injector.ts'
 import { loseStore } from '../recovery.ts'
+import type { World } from '../world.ts'
 import { pause, pick, type Run } from './run.ts'
 
 /** Begins a fault, and returns its repair unless it is permanent. */
@@ -101,7 +102,7 @@ async function deleteLivingNode(run: Run, node: string): Promise<void> {
 /** The replicas, as "node/volume", that are connected to `node` and can report that promptly. */
 function witnessesOf({ world }: Run, node: string): string[] {
   const { hosts, network, storeDelayMs } = world
-  if (storeDelayMs > SAMPLE_MS) return []
+  if (storeDelayMs > SAMPLE_MS || world.servedDisk !== world.disk) return []
 
   const reporting = hosts.filter(
     ({ isConnected, name, poolDelayMs }) =>
@@ -120,8 +121,11 @@ function witnessesOf({ world }: Run, node: string): string[] {
 }
 
 /** As `node add --reinstalled`. */
-async function reinstall({ admin, faults, host, newName }: Run, node: string): Promise<Repair> {
+async function reinstall(run: Run, node: string): Promise<Repair> {
+  const { admin, faults, host, newName } = run
   const powerOn = faults.powerOff(node)
+  if (!mayLoseArchive(run)) return powerOn
+
   host(node).eraseSystem()
 
   const id = newName('token')
@@ -211,5 +215,14 @@ async function rollBackAndRecover(run: Run): Promise<undefined> {
 }
 
 function mayLoseStore({ world }: Run): boolean {
-  return world.servedDisk === world.disk
+  return world.servedDisk === world.disk && countLostArchives(world) <= world.hosts.length / 2
+}
+
+/** Losing the store together with most archives is a restore without a log. */
+function mayLoseArchive({ world }: Run): boolean {
+  return world.servedDisk === world.disk || countLostArchives(world) === 0
+}
+
+function countLostArchives({ destroyedNodes, hosts }: World): number {
+  return destroyedNodes.length + hosts.filter(({ archive }) => !archive.read()).length
 }
