@@ -119,7 +119,7 @@ pictures: node_modules/.installed ## Retake the screenshots of the web console
 golden: node_modules/.installed ## Rewrite golden outputs; read the diff before you commit it
 	UPDATE_GOLDEN=1 vitest run
 
-sim: node_modules/.installed ## Simulate whole clusters [SEED=n] [SEEDS=count] [FROM=1] [JOBS=cpus] [MIX=overlapping|recovery|no-restores|safety|status|sequential] [FAULT_SECONDS=120]
+sim: node_modules/.installed ## Simulate whole clusters [SEED=n] [SEEDS=count] [FROM=1] [JOBS=cpus] [MIX=overlapping|recovery|no-log|no-restores|safety|status|sequential] [FAULT_SECONDS=120]
 	node --max-semi-space-size=64 test/sim/main.ts $(if $(SEED),--seed $(SEED),--seeds $(SEEDS) --from $(or $(FROM),1)) \
 		--mix $(or $(MIX),overlapping) --fault-seconds $(or $(FAULT_SECONDS),120) --jobs $(or $(JOBS),0)
 

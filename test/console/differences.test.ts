@@ -28,6 +28,7 @@ it('lists what a restored state lacks, and continues once that is accepted', asy
   const data = cluster.path('restored')
   execFileSync('deploy/bin/keelson-coordinator', [
     'restore',
+    '--keep-tokens',
     '--data',
     data,
     cluster.path('backup'),
