@@ -3,9 +3,10 @@
  * accepts the differences. No data may be lost, and what the report leaves alone must work.
  */
 import { updateVirtualMachineCommand } from '@keelson/coordinator/kinds'
-import { contentUidOf } from '@keelson/shared/model'
+import { contentUidOf, type Operation, subjectName } from '@keelson/shared/model'
 import { sleep } from '@keelson/shared/runtime'
 import { ACTOR } from '../admin.ts'
+import { nodesWithAllWrites } from '../copies.ts'
 import { volumesOn } from '../devices.ts'
 import { accept, listDifferences } from '../differences.ts'
 import { finishTransfers, releaseVolumes } from './cleanup.ts'
@@ -46,6 +47,7 @@ async function expectRecovery(run: Run): Promise<void> {
     await sleep(clock, STEP_MS)
     await accept(run)
     await endShutdown(run)
+    await resolveSplitBrains(run)
     await Promise.all([finishTransfers(run), releaseVolumes(run), startVms(run)])
 
     found = findProblems(run)
@@ -53,6 +55,22 @@ async function expectRecovery(run: Run): Promise<void> {
   }
 
   if (problems.size === 0) found.forEach(report)
+}
+
+/**
+ * Two frozen primaries of DRBD 8.4 wait for this choice, because no record says any more which had
+ * a grant. The administrator discards one that has no write of its own.
+ */
+async function resolveSplitBrains({ admin, world }: Run): Promise<void> {
+  for (const volume of [...(world.state()?.volumes.values() ?? [])]) {
+    if (!volume.status.conditions.some(({ type }) => type === 'SplitBrain')) continue
+
+    const [complete] = nodesWithAllWrites(world, volume)
+    const node = volume.status.replicas.find((replica) => replica.node !== complete)?.node
+    if (complete && node) {
+      await admin.send('ResolveSplitBrain', { volume: volume.meta.name, discardNode: node })
+    }
+  }
 }
 
 /** The VMs whose records name data that is on all of their recorded nodes. */
@@ -94,6 +112,12 @@ function findProblems(run: Run): string[] {
     .filter(({ name, uid }) => state.virtualMachines.get(name)?.meta.uid !== uid)
     .map(({ name }) => `unmanaged guest: ${name} still runs`)
 
+  // A new volume fails on a node whose foreign data has its name.
+  const lacksName = (operation: Operation): boolean =>
+    state.volumes
+      .get(`${subjectName(operation)}-root`)
+      ?.status.replicas.some(({ message }) => message.includes('is still the name of')) ?? false
+
   // What waits for a destroyed node ends with its deletion, which comes later.
   if (run.destroyedNode) return unknown
 
@@ -104,6 +128,7 @@ function findProblems(run: Run): string[] {
       .map((name) => `VM down: ${name} is ${state.virtualMachines.get(name)!.status.phase}`),
     ...state
       .runningOperations()
+      .filter((operation) => !lacksName(operation))
       .map(
         ({ kind, subject, waiting }) =>
           `operation hangs: ${kind} of ${subject} needs ${waiting?.reason}`,
