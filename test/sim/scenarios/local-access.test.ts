@@ -257,3 +257,24 @@ it('keeps a diskless writer running under local access, and names the move that 
     await migrateVm(scenario, toNode)
     expect([kernelOf(scenario, toNode)?.disk, findingsOf(scenario)]).toEqual(['UpToDate', []])
   }))
+
+it.each([8, 9] as const)('follows the move of its only replica of a disk on DRBD %i', (drbd) =>
+  runScenario({ drbd, nodes: 5 }, async (scenario) => {
+    const { createVm, guestsOf, run, wait } = scenario
+    await createVm('web', 1, undefined, TWO_DISKS)
+
+    // The disks use DRBD after that.
+    await run('MoveVirtualMachine', { name: 'web', toNode: '', withLocalDisks: true })
+    await untilIdle(scenario)
+
+    const [fromNode = ''] = guestsOf('web')
+    await run('MoveReplica', { volume: 'web-data', fromNode, toNode: '', toPool: '' })
+    await wait(30_000)
+
+    const { toNode } = statusOf(scenario, 'web-data').move!
+    await run('MoveVirtualMachine', { name: 'web', toNode: '' })
+    await untilIdle(scenario)
+    expect(disksOf(scenario, 'web-data')).toEqual([toNode])
+    expectTogether(scenario)
+  }),
+)
