@@ -19,7 +19,7 @@ const ACCEPT: Action<Shown> = {
   done: 'accepted',
   method: 'AcceptDifferences',
   loses: true,
-  fieldsOf: (shown) =>
+  fieldsOf: ([shown]) =>
     shown?.missingNodes.length
       ? [{ name: 'areOff', label: `Powered off: ${shown.missingNodes.join(', ')}`, kind: 'flag' }]
       : [],

@@ -6,7 +6,6 @@ import { updateVirtualMachineCommand } from '@keelson/coordinator/kinds'
 import { contentUidOf, type Operation, subjectName } from '@keelson/shared/model'
 import { sleep } from '@keelson/shared/runtime'
 import { ACTOR } from '../admin.ts'
-import { nodesWithAllWrites } from '../copies.ts'
 import { volumesOn } from '../devices.ts'
 import { accept, listDifferences } from '../differences.ts'
 import { finishTransfers, releaseVolumes } from './cleanup.ts'
@@ -47,7 +46,7 @@ async function expectRecovery(run: Run): Promise<void> {
     await sleep(clock, STEP_MS)
     await accept(run)
     await endShutdown(run)
-    await resolveSplitBrains(run)
+
     await Promise.all([finishTransfers(run), releaseVolumes(run), startVms(run)])
 
     found = findProblems(run)
@@ -55,22 +54,6 @@ async function expectRecovery(run: Run): Promise<void> {
   }
 
   if (problems.size === 0) found.forEach(report)
-}
-
-/**
- * Two frozen primaries of DRBD 8.4 wait for this choice, because no record says any more which had
- * a grant. The administrator discards one that has no write of its own.
- */
-async function resolveSplitBrains({ admin, world }: Run): Promise<void> {
-  for (const volume of [...(world.state()?.volumes.values() ?? [])]) {
-    if (!volume.status.conditions.some(({ type }) => type === 'SplitBrain')) continue
-
-    const [complete] = nodesWithAllWrites(world, volume)
-    const node = volume.status.replicas.find((replica) => replica.node !== complete)?.node
-    if (complete && node) {
-      await admin.send('ResolveSplitBrain', { volume: volume.meta.name, discardNode: node })
-    }
-  }
 }
 
 /** The VMs whose records name data that is on all of their recorded nodes. */

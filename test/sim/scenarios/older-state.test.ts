@@ -210,3 +210,25 @@ it('keeps the data of a replica that was being deleted in the backup', () =>
     await wait(60_000)
     expect([statusOf(scenario).phase, holdersOf(scenario, uid).length]).toEqual(['Ready', 4])
   }))
+
+it('parts two frozen primaries of DRBD 8.4 that a live migration has left', () =>
+  runScenario({ drbd: 8 }, async (scenario) => {
+    const { createVm, faults, guestsOf, run, until, wait, world } = scenario
+    const from = await createVm('web', 2)
+    const to = nodesOf(scenario, 'web-root').find((node) => node !== from)!
+    const backup = world.disk.clone()
+    await run('MoveVirtualMachine', { name: 'web', toNode: to })
+    await until(() => world.history().at(-1)?.includes(`on ${from} is paused`), 1)
+
+    faults.restore(backup)
+    await until(() => guestsOf('web').includes(to))
+    const reconnect = faults.cutLink(from, to)
+    await wait(20_000)
+    reconnect()
+    await wait(10_000)
+    expect([from, to].map((node) => kernelOf(scenario, node)?.role)).toEqual(['Primary', 'Primary'])
+
+    await acceptAll(scenario)
+    await until(() => guestsOf('web').length === 0)
+    await expectRepaired(scenario)
+  }))

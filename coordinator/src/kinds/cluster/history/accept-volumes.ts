@@ -222,9 +222,22 @@ function withFoundWriter({ stamp }: Draft, survey: Survey, volume: Volume): Volu
     ({ node }) => !survey.reports.get(node)?.orders.generation,
   )
 
+  // Two primaries that nobody refuses come from a live migration, in which neither has a grant.
+  // The safety rule parts them, which it cannot do once both are refused.
+  const isHandover =
+    !writer &&
+    dataReplicas(volume).every(({ node }) => found.some((one) => one.node === node)) &&
+    unheard.length === 0 &&
+    claimants.every(({ node }) => !isRefused(found, node))
+
   const replaced = [...new Set([...claimants, ...unheard].map(({ node }) => node))]
     .filter((node) => node !== writer?.node)
-    .map((node): PossibleWriter => ({ node, stage: 'Replaced' }))
+    .map(
+      (node): PossibleWriter =>
+        isHandover
+          ? { node, stage: 'Detaching', isUnconfirmed: true }
+          : { node, stage: 'Replaced' },
+    )
 
   const replicas = volume.status.replicas.map(({ replication: _, ...replica }): Replica => {
     const replication = found.find(({ node }) => node === replica.node)?.replication
