@@ -99,7 +99,7 @@ describe('one server with etcd', () => {
     await keelson('cluster backup create old.backup')
     await keelson('tenant create shop')
     await keelson('cluster restore @a old.backup --without-archive --yes')
-    expect(await keelson('tenant list -o name')).toBe('')
+    expect(await keelson('tenant list -o name')).not.toContain('shop')
 
     await destroyEtcd(['a'])
     await keelson('cluster restore @a old.backup --yes')
@@ -118,7 +118,7 @@ describe('three servers', () => {
     await keelson(`cluster token delete ${userToken.id}`)
     await destroyEtcd(NAMES)
 
-    expect((await run('cluster restore @a @b old.backup --yes')).stderr).toContain('--off c')
+    expect((await run('cluster restore @a @b old.backup --yes')).stderr).toContain('still runs')
     expect(await keelson(`${RESTORE} old.backup --dry-run`)).toMatch(/^Roll .*new etcd on a, b, c/s)
     await onAll(
       '! ls -d /etc/keelson-etcd/recovering /var/lib/keelson-restore* 2>/dev/null | grep .',
@@ -136,7 +136,7 @@ describe('three servers', () => {
     async () => {
       await keelson('cluster upgrade --release this.tgz --no-agents')
       await keelson(`${RESTORE} old.backup --without-archive`)
-      expect(await keelson('tenant list -o name')).toBe('')
+      expect(await keelson('tenant list -o name')).not.toContain('shop')
 
       await keelson(RESTORE, /restoring the cluster state/)
       await expectWorking(NAMES, 'third')

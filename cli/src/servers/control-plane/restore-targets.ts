@@ -4,7 +4,13 @@ import { canConnect, inParallel } from '../host/index.ts'
 import type { SurveySection } from '../survey/index.ts'
 import { readEtcd } from './etcd-members.ts'
 import type { InspectedServer } from './inspect.ts'
-import { COORDINATOR_DATA, ETCD_CONFIG, ETCD_PEER_PORT, RELEASE_DIRECTORY } from './layout.ts'
+import {
+  API_PORT,
+  COORDINATOR_DATA,
+  ETCD_CONFIG,
+  ETCD_PEER_PORT,
+  RELEASE_DIRECTORY,
+} from './layout.ts'
 
 /** A server's coordinator, as its unit starts it. Texts are empty without a unit. */
 export interface InstalledCoordinator {
@@ -105,11 +111,16 @@ async function requireAllMembers(
 ): Promise<void> {
   const voters = new Set(servers.flatMap(({ state }) => state.knownVoters))
   const others = [...voters].filter((voter) => !servers.some(({ address }) => address === voter))
-  const isOpen = await inParallel(others, (other) => canConnect(from, other, ETCD_PEER_PORT))
+  const isOpen = await inParallel(others, async (other) => {
+    const probes = [ETCD_PEER_PORT, API_PORT].map((port) => canConnect(from, other, port))
+    return (await Promise.all(probes)).includes(true)
+  })
+
   const running = others.filter((_, index) => isOpen[index])
   if (running.length === 0) return
 
-  throw new KeelsonError('FAILED_PRECONDITION', `etcd still runs on ${running.join(', ')}`, {
+  const problem = `etcd or a coordinator still runs on ${running.join(', ')}`
+  throw new KeelsonError('FAILED_PRECONDITION', problem, {
     details: ['add the SSH address of each member to the command'],
   })
 }

@@ -85,7 +85,7 @@ export const recover: Verb = defineVerb({
     }
 
     session.progress.note(
-      'Next, run "keelson node confirm-off" for each node that is powered off, and return to three coordinators.',
+      'Next, see "keelson cluster differences list" for the nodes that the cluster waits for, and return to three coordinators.',
     )
     await printOutcome(session, `coordinator/${server.name}`, 'recovered', {
       address: server.address,
