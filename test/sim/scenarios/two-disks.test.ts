@@ -372,7 +372,7 @@ describe('a writer that boots without its peers', () => {
       await wait(OFFLINE_MS)
       bootWriter!()
       await expectNoWrites(scenario, 90_000)
-      expect(JSON.stringify(volumeOf(scenario).status.conditions)).toContain('bring n2 back')
+      expect(JSON.stringify(volumeOf(scenario).status.conditions)).toMatch(/bring n[23] back/)
 
       bootPeer!()
       await untilWritten(scenario)

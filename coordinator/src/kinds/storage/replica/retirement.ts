@@ -31,8 +31,9 @@ export function reinstateIfNeeded(state: StateView, volume: Volume): Volume {
   const retired = retiredReplicas(volume).find(({ node }) => isOnline(state, node))
   if (!retired) return volume
 
-  // The writes are known to be on another node, so this replica could prove nothing.
-  if (volume.status.soleCopies?.some(({ remote }) => !remote)) return volume
+  // The writes are known to be on other nodes, so this replica could prove nothing. Those of a
+  // remote writer may be on any replica.
+  if (volume.status.soleCopies?.every(({ remote }) => !remote)) return volume
 
   const staying = stayingReplicas(state, volume)
   if (staying.length >= 2 && isLimitedToTwoNodes(state, volume)) return volume
