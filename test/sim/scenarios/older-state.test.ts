@@ -229,6 +229,10 @@ it('parts two frozen primaries of DRBD 8.4 that a live migration has left', () =
     expect([from, to].map((node) => kernelOf(scenario, node)?.role)).toEqual(['Primary', 'Primary'])
 
     await acceptAll(scenario)
+    await untilWritten(scenario)
+
+    // An agent keeps a guest that has just arrived for a while.
+    await wait(600_000)
     await until(() => guestsOf('web').length === 0)
     await expectRepaired(scenario)
   }))
