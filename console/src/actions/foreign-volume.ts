@@ -34,7 +34,8 @@ const adopt: Action<StoragePool> = {
   ],
   async run(_, { name = '', source, tenant = '' }, dryRun) {
     const { copy } = await callApi(adoptVolume, { source: uidOf(source), name, tenant, dryRun })
-    return `${name}, ${bytes(copy.sizeBytes)}, from the newest copy, in ${copy.node}/${copy.pool}`
+    const { node, pool, sizeBytes } = copy!
+    return `${name}, ${bytes(sizeBytes)}, from the newest copy, in ${node}/${pool}`
   },
 }
 
@@ -51,8 +52,9 @@ const remove: Action<StoragePool> = {
   async run({ spec }, { source }, dryRun) {
     const request = { source: uidOf(source), node: spec.node, dryRun }
     const { foreignVolume } = await callApi(deleteForeignVolume, request)
-    const snapshots = countWithNoun(foreignVolume.copies[0]?.snapshots ?? 0, 'snapshot')
-    return `this copy of ${foreignVolume.name} is lost, with ${snapshots}`
+    const { copies, name } = foreignVolume!
+    const snapshots = countWithNoun(copies[0]?.snapshots ?? 0, 'snapshot')
+    return `this copy of ${name} is lost, with ${snapshots}`
   },
 }
 

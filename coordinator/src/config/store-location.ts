@@ -64,7 +64,7 @@ export function recordWrittenStore(data: DataDirectory, { etcd }: StoreLocation)
   return writeLocation(data.path, { etcd, isRestored: true })
 }
 
-/** Records the store of a starting coordinator. Raises FAILED_PRECONDITION if it skips a restore. */
+/** Records a starting coordinator's store. Raises FAILED_PRECONDITION if it skips a restore. */
 export async function recordUsedStore(data: DataDirectory, { etcd }: StoreLocation): Promise<void> {
   const recorded = await readLocation(data.path)
   if (recorded?.isRestored && !isSameStore(recorded, { etcd })) {
