@@ -195,7 +195,14 @@ function play(seed: number) {
     if (!item || !fate || fate.step) return
 
     const { gaveUp, message, movedTo, phase, state: fares } = fate
-    const status = { state: fares, ...(movedTo && { movedTo }), ...(gaveUp && { gaveUp }) }
+    const removal = item.intent === 'Absent' && decodeItem('machine', 'removal', item.spec)
+    const status = {
+      state: fares,
+      ...(removal && { removalId: removal.removalId ?? 0 }),
+      ...(movedTo && { movedTo }),
+      ...(gaveUp && { gaveUp }),
+    }
+
     const told: ObservedItem = { kind: 'machine', uid: item.uid, phase, message, status }
     world.run('RecordObserved', host.name, {
       node: host.name,

@@ -212,7 +212,8 @@ export const OTHER_FIELDS: Readonly<Record<string, string>> = {
     CloneVirtualMachineRequest.name CloneVolumeRequest.name ImportVirtualMachineRequest.name
     NewVolume.name RestoreSnapshotRequest.volume VirtualMachineDisk.name`,
   'is configuration': `
-    AffinityRule.* CloneVirtualMachineRequest.nodes CloudInit.* ComputeDemand.* DeviceDemand.*
+    AffinityRule.* CloneVirtualMachineRequest.nodes CloudInit.* ComputeDemand.*
+    CreateVolumeRequest.preferred_node DeviceDemand.*
     FloatingAddress.* FloatingIpSpec.* GroupRule.* KubernetesObject.* PlacementRules.*
     ReplicaRule.* RestoreBackupRequest.pool StaticRoute.* Toleration.* VirtualMachineInterface.*
     VirtualMachineSpec.description VirtualMachineSpec.display_name VirtualMachineSpec.smbios_uuid

@@ -103,6 +103,8 @@ describe('shell completion', () => {
       'detach',
       'update',
       'clone',
+      'adopt',
+      'foreign',
       'export',
       'migrate',
       'replica',

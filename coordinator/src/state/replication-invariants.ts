@@ -7,7 +7,7 @@ import type { Volume } from '@keelson/shared/model'
 import { contentUidOf, countedReplicas } from '@keelson/shared/model'
 import type { StateView } from './cluster-state.ts'
 import { connectedReplicas, isLimitedToTwoNodes } from './replication.ts'
-import { makeRoomForTarget } from './retired-replicas.ts'
+import { makeRoomForTarget } from './room-for-target.ts'
 
 type Report = (rule: string, subject: string, message: string) => void
 

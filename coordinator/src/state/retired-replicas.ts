@@ -1,7 +1,5 @@
 /** Marks a replica as retired or takes it back, and says when the source of a move is so. */
-import { isDiskful, isRetired, type Replica, type Volume } from '@keelson/shared/model'
-import type { StateView } from './cluster-state.ts'
-import { connectedReplicas, isLimitedToTwoNodes } from './replication.ts'
+import { isRetired, type Replica, type Volume } from '@keelson/shared/model'
 
 /** Retires a replica, unchecked. `retireReplica` refuses what would have to be undone. */
 export function asRetired(volume: Volume, { node }: Replica): Volume {
@@ -27,20 +25,6 @@ export function withRejoined(volume: Volume, retired: Replica): Volume {
     ...volume,
     status: { ...status, replicas, ...(others.length > 0 && { retiredNodes: others }) },
   }
-}
-
-/**
- * Retires the source of a move at its start if only two nodes can connect. The request has checked
- * that the replica can go. Records of 0.5.0 have such a move with a source that is not retired yet.
- */
-export function makeRoomForTarget(state: StateView, volume: Volume): Volume {
-  const { attachments = [], move } = volume.status
-  if (!move?.toNode || attachments.some(({ node }) => node === move.fromNode)) return volume
-
-  const staying = connectedReplicas(volume).filter(isDiskful)
-  const source = staying.find(({ node }) => node === move.fromNode)
-  const lacksRoom = staying.length === 3 && isLimitedToTwoNodes(state, volume)
-  return source && lacksRoom ? asRetired(volume, source) : volume
 }
 
 /**

@@ -1,3 +1,7 @@
+/**
+ * The model of an agent's reports, for every test that has no real agent. By default the node has
+ * reached its desired state. A `NodeBehavior` supplies what that state does not determine.
+ */
 import type {
   DesiredItem,
   DesiredPool,

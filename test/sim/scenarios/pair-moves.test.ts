@@ -1,4 +1,4 @@
-/** DRBD 8.4 connects two nodes, so a move retires its source first, and an undone one takes it back. */
+/** DRBD 8.4 connects two nodes, so a move retires its source first. Undoing it takes that back. */
 import { describe, expect, it } from 'vitest'
 import { volumesOn } from '../devices.ts'
 import { checkRepaired } from '../overlapping/liveness.ts'
@@ -20,7 +20,7 @@ async function createOnTwoNodes(scenario: Scenario): Promise<string[]> {
   return nodesOf(scenario)
 }
 
-/** Starts a move whose target cannot sync. Returns the nodes, and the repair of the target's links. */
+/** Starts a move whose target cannot sync. Returns the nodes, and the repair of its links. */
 async function stallMove(scenario: Scenario, { isWritten }: { readonly isWritten: boolean }) {
   const { faults, run, wait } = scenario
   await postponeHealing(scenario)

@@ -1,6 +1,6 @@
 /**
- * `keelson class update`: change a storage class's access, and the IOPS and bandwidth limits that it
- * puts on VM disks.
+ * `keelson class update`: change a storage class's access, and the IOPS and bandwidth limits that
+ * it puts on VM disks.
  */
 
 import {

@@ -19,7 +19,7 @@ export interface Chooser {
    * is not checked here: the mask excludes nodes without a fitting cell.
    */
   choose(request: VmRequest): PlacementChoice | null
-  /** The best pools for a volume alone, or null, if possible with one on the node row `preferred`. */
+  /** The best pools for a volume alone, or null. If possible, one is on the row `preferred`. */
   chooseVolume(request: VolumeRequest, seed: number, preferred?: number): readonly number[] | null
 }
 
