@@ -10,19 +10,19 @@ export function quorumModeOf(state: StateView, volume: Volume): QuorumMode {
   return state.classes.get(volume.spec.storageClass)?.spec.replication?.quorum ?? 'Auto'
 }
 
-/** The data replicas that take part in replication. */
-export function stayingReplicas(_state: StateView, { status }: Volume): readonly Replica[] {
+/** The volume's diskful replicas, except those that are being deleted. */
+export function dataReplicas({ status }: Volume): readonly Replica[] {
   return status.replicas.filter((replica) => isDiskful(replica) && replica.phase !== 'Deleting')
 }
 
 /** The disks that the next write needs. The target of a move does not raise the number. */
-export function wantedCopies(state: StateView, volume: Volume): number {
-  return copiesFor(Math.min(volume.spec.replicas, stayingReplicas(state, volume).length))
+export function wantedCopies(volume: Volume): number {
+  return copiesFor(Math.min(volume.spec.replicas, dataReplicas(volume).length))
 }
 
 /** Whether the volume is not meant to wait for a second disk. */
 export function writesAloneByDesign(state: StateView, volume: Volume): boolean {
-  return quorumModeOf(state, volume) === 'Off' || stayingReplicas(state, volume).length < 2
+  return quorumModeOf(state, volume) === 'Off' || dataReplicas(volume).length < 2
 }
 
 /** The UpToDate disks without which DRBD completes no write on the node; undefined for one. */
@@ -39,19 +39,14 @@ export function requiredCopies(state: StateView, volume: Volume, node: string): 
   // Two primaries must not be able to continue apart, as they could with two of four disks each.
   // The one that remains may have missed writes, and needs as many disks until it is proven.
   const isUnconfirmed = writers.some((writer) => writer.node === node && writer.isUnconfirmed)
-  return attachments.length > 1 || isUnconfirmed
-    ? dualPrimaryCopies(state, volume)
-    : wantedCopies(state, volume)
+  return attachments.length > 1 || isUnconfirmed ? dualPrimaryCopies(volume) : wantedCopies(volume)
 }
 
 /** So many disks that they include one of any that another node may have written to. */
-export function dualPrimaryCopies(state: StateView, volume: Volume): number {
-  const diskCount = stayingReplicas(state, volume).length
+export function dualPrimaryCopies(volume: Volume): number {
+  const diskCount = dataReplicas(volume).length
   const retiredCount = volume.status.retiredNodes?.length ?? 0
-  return Math.max(
-    wantedCopies(state, volume),
-    diskCount + retiredCount - recordedCopies(volume) + 1,
-  )
+  return Math.max(wantedCopies(volume), diskCount + retiredCount - recordedCopies(volume) + 1)
 }
 
 /**
@@ -59,7 +54,7 @@ export function dualPrimaryCopies(state: StateView, volume: Volume): number {
  * only freezes. A node that has booted without DRBD does not change the answer.
  */
 export function needsQuorum(state: StateView, volume: Volume): boolean {
-  const support = stayingReplicas(state, volume).map(
+  const support = dataReplicas(volume).map(
     ({ node }) => replicationProfileOf(state.nodes.get(node))?.quorum,
   )
 
@@ -76,7 +71,7 @@ export function canProveWritesWithout(
   const isMissing = ({ node, phase }: Replica): boolean =>
     lost.includes(node) || phase !== 'Ready' || state.nodes.get(node)?.status.phase !== 'Online'
 
-  const missing = stayingReplicas(state, volume).filter(isMissing)
+  const missing = dataReplicas(volume).filter(isMissing)
   return isProvableWithout(
     { copies: recordedCopies(volume), retiredCount: retiredNodes.length, soleCopies },
     missing.map(({ node }) => node),

@@ -14,7 +14,16 @@
   leavesOut: Resync on fast links
 
 - integration: Quorum, failover
-  suites: [quorum, failover, replica-safety, interrupted-moves, random-faults, tiebreaker-upgrade, transitions]
+  suites:
+    [
+      quorum,
+      failover,
+      replica-safety,
+      interrupted-moves,
+      random-faults,
+      tiebreaker-upgrade,
+      transitions,
+    ]
   real: DRBD 9
   versions: [lab/linux, drbd9]
   leavesOut: Default ping timeout; losing the writer during a move; migration between diskless nodes with quorum on

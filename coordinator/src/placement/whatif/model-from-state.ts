@@ -10,13 +10,13 @@ import {
   type Volume,
 } from '@keelson/shared/model'
 import {
+  dataReplicas,
   engineOf,
   policyId,
   poolId,
   quorumModeOf,
   recordedCopies,
   type StateView,
-  stayingReplicas,
   volumeSectorBytes,
   volumesWithLocalAccess,
 } from '../../state/index.ts'
@@ -236,7 +236,7 @@ function copiesOf(view: FleetView, volume: Volume | undefined): VolumeCopies {
 
   const { fleet, state } = view
   const { replicas, retiredNodes = [], soleCopies = [] } = volume.status
-  const staying = stayingReplicas(state, volume)
+  const staying = dataReplicas(volume)
   const poolRowOf = ({ node, pool }: Replica): number => view.poolRow(poolId(node, pool))
 
   return {

@@ -19,7 +19,13 @@ import {
   type Volume,
 } from '@keelson/shared/model'
 import { provisionableBytes } from '../../../placement/index.ts'
-import { type Draft, dataBytesOf, poolId, type StateView } from '../../../state/index.ts'
+import {
+  type Draft,
+  dataBytesOf,
+  dataReplicas,
+  poolId,
+  type StateView,
+} from '../../../state/index.ts'
 import type { Labels } from '../../common/command.ts'
 import { idOfFlatName } from '../../common/ids.ts'
 import { isOnline } from '../../common/lookup.ts'
@@ -29,7 +35,6 @@ import {
   disconnectedReplicaPair,
 } from '../../storage/replica/connections.ts'
 import { nodesNewerThan } from '../../storage/replica/current-replicas.ts'
-import { dataReplicas } from '../../storage/replica/preconditions.ts'
 import { copyOn } from '../../storage/replica/snapshot-copies.ts'
 import { writerNodes } from '../../storage/snapshot/consistency-group.ts'
 import { canRunJobs } from '../backup-job/jobs.ts'

@@ -12,12 +12,17 @@ import {
 } from '@keelson/shared/model'
 import { startOperation } from '../../../operations/index.ts'
 import { demandOfVolume, effectivePolicy, whyCopyDoesNotFit } from '../../../placement/index.ts'
-import { type Draft, dataBytesOf, poolId, type StateView } from '../../../state/index.ts'
+import {
+  type Draft,
+  dataBytesOf,
+  dataReplicas,
+  poolId,
+  type StateView,
+} from '../../../state/index.ts'
 import { derivedUid, stateAfter } from '../../common/compose.ts'
 import { renewGenerationIds } from '../../common/generation-id.ts'
 import { findVolume, isOnline } from '../../common/lookup.ts'
 import { refusePrecondition, refuseVolume } from '../../common/refuse.ts'
-import { dataReplicas } from '../../storage/replica/preconditions.ts'
 import { withStatus } from '../../storage/replica/status.ts'
 import { putVolume, requireAvailable } from '../../storage/replica/volume-record.ts'
 import { volumeOf } from '../../storage/volume/writers.ts'

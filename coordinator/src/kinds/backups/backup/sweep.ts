@@ -17,11 +17,11 @@ import {
   createSelection,
   createTally,
   type Draft,
+  dataReplicas,
   poolId,
   type StateView,
 } from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
-import { dataReplicas } from '../../storage/replica/preconditions.ts'
 import { copyOn, isMovable, restoreInProgress } from '../../storage/replica/snapshot-copies.ts'
 import { abortSnapshot } from '../../storage/snapshot/consistency-group.ts'
 import { putSnapshot } from '../../storage/snapshot/records.ts'

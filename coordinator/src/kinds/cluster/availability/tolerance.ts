@@ -13,7 +13,7 @@ import {
   wasCompleted,
 } from '@keelson/shared/model'
 import { fleetView, placedRules, verifyLoss } from '../../../placement/index.ts'
-import { type StateView, stayingReplicas } from '../../../state/index.ts'
+import { dataReplicas, type StateView } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
 import { whyVolumeUnavailable } from '../../common/volume-outage.ts'
 import { isImageCopy } from '../../storage/image-copy/index.ts'
@@ -387,7 +387,7 @@ function exposedVms(
  */
 function whyDiskAtRisk(state: StateView, name: string, loss: NodeLoss): Reason | undefined {
   const volume = state.volumes.get(name)
-  const hasSingleReplica = volume && stayingReplicas(state, volume).length === 1
+  const hasSingleReplica = volume && dataReplicas(volume).length === 1
   return hasSingleReplica ? 'NotReplicated' : whyUnavailable(state, name, loss)
 }
 

@@ -1,6 +1,6 @@
 /** Predicts whether a volume stays available if nodes fail. */
 import { isDiskful, type Replica, type Volume } from '@keelson/shared/model'
-import { requiredCopies, type StateView, stayingReplicas } from '../../../state/index.ts'
+import { dataReplicas, requiredCopies, type StateView } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
 import { replicasWithAllWrites } from '../../storage/replica/current-replicas.ts'
 import { findReplica } from '../../storage/replica/status.ts'
@@ -24,7 +24,7 @@ export function whyVolumeStops(
   { keepsControlPlane, nodes }: NodeLoss,
 ): VolumeOutage | undefined {
   const isLost = ({ node }: Pick<Replica, 'node'>): boolean => nodes.includes(node)
-  const staying = stayingReplicas(state, volume)
+  const staying = dataReplicas(volume)
   if (staying.length === 1) return staying.some(isLost) ? 'SingleReplica' : undefined
   if (!staying.some(isLost) && !activeWriters(volume).some(isLost)) return undefined
 

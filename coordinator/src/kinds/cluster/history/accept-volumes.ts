@@ -15,12 +15,11 @@ import {
   wasTaken,
 } from '@keelson/shared/model'
 import { failOperations } from '../../../operations/index.ts'
-import type { Draft, StateView } from '../../../state/index.ts'
+import { type Draft, dataReplicas, type StateView } from '../../../state/index.ts'
 import { INTERRUPTED } from '../../backups/backup-job/interrupted.ts'
 import { freeDrbdNodeId, newReplica } from '../../storage/replica/allocation.ts'
 import { hasCondition, withCondition } from '../../storage/replica/conditions.ts'
 import { withNewEpoch } from '../../storage/replica/epochs.ts'
-import { dataReplicas } from '../../storage/replica/preconditions.ts'
 import { findSoleCopy, soleCopyOn, withUnknownWriter } from '../../storage/replica/sole-copies.ts'
 import { findReplica, unlessEmpty, withStatus } from '../../storage/replica/status.ts'
 import { putVolume, touchNodes, volumeSubject } from '../../storage/replica/volume-record.ts'

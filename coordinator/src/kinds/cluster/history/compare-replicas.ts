@@ -9,8 +9,7 @@ import {
   type Volume,
   wasProvisioned,
 } from '@keelson/shared/model'
-import { hasOldRestoreMark, poolId, type StateView } from '../../../state/index.ts'
-import { dataReplicas } from '../../storage/replica/preconditions.ts'
+import { dataReplicas, hasOldRestoreMark, poolId, type StateView } from '../../../state/index.ts'
 import { findReplica } from '../../storage/replica/status.ts'
 import type { FoundReplica, Survey } from './survey.ts'
 

@@ -11,7 +11,7 @@ import {
   type Replica,
   type Volume,
 } from '@keelson/shared/model'
-import { canProveWritesWithout, type StateView, stayingReplicas } from '../../../state/index.ts'
+import { canProveWritesWithout, dataReplicas, type StateView } from '../../../state/index.ts'
 import { findNode } from '../../common/lookup.ts'
 import { isImageCopy } from '../../storage/image-copy/index.ts'
 import { showsAllWrites } from '../../storage/replica/current-replicas.ts'
@@ -182,7 +182,7 @@ function harmToWorkload({ status }: Volume, { node, replication }: Replica): Har
 function harmToProof(state: StateView, volume: Volume, local: Replica): Harm | undefined {
   if (!isDiskful(local) || canProveWritesWithout(state, volume, [local.node])) return undefined
 
-  const missing = stayingReplicas(state, volume).filter(
+  const missing = dataReplicas(volume).filter(
     (other) => other !== local && !isReadyAndOnline(state, other),
   )
 

@@ -1,11 +1,16 @@
 /** Live-migrates VMs back to a node after maintenance mode, one at a time. */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { Node, VirtualMachine } from '@keelson/shared/model'
-import { createDraft, createSelection, type Draft, type StateView } from '../../../state/index.ts'
+import {
+  createDraft,
+  createSelection,
+  type Draft,
+  dataReplicas,
+  type StateView,
+} from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
 import { findNode } from '../../common/lookup.ts'
 import { refusePrecondition } from '../../common/refuse.ts'
-import { dataReplicas } from '../../storage/replica/preconditions.ts'
 import { migrateVm } from '../../vms/vm/migration.ts'
 import { withDisplacedVms } from './maintenance-mode.ts'
 

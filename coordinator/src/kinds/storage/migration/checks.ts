@@ -1,11 +1,10 @@
 /** Checks whether a volume can be copied to other replicas, and finds the node that does it. */
 
 import { alignUp, formatSize, type Replica, type Volume } from '@keelson/shared/model'
-import { poolId, type StateView } from '../../../state/index.ts'
+import { dataReplicas, poolId, type StateView } from '../../../state/index.ts'
 import { isOnline } from '../../common/index.ts'
 import { refuseVolume, refuseVolumeInUse } from '../../common/refuse.ts'
 import { canReachVolume, isAtRest } from '../../common/vm-holds.ts'
-import { dataReplicas } from '../replica/preconditions.ts'
 import { isUsedOn } from '../replica/unreachable-node.ts'
 
 /** The node that copies a volume's data during a storage migration. */

@@ -21,10 +21,10 @@ import {
   type StepResult,
   type Wait,
 } from '../../../operations/index.ts'
-import type { Draft, StateView } from '../../../state/index.ts'
+import { type Draft, dataReplicas, type StateView } from '../../../state/index.ts'
 import { isOnline } from '../../common/index.ts'
 import { describeReplicaLocations } from '../replica/allocation.ts'
-import { dataReplicas, isBeforeFirstSync } from '../replica/preconditions.ts'
+import { isBeforeFirstSync } from '../replica/preconditions.ts'
 import { withStatus } from '../replica/status.ts'
 import {
   putVolume,

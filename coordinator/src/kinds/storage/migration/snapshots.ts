@@ -9,9 +9,8 @@ import {
   type Volume,
 } from '@keelson/shared/model'
 import type { NodeLoss } from '../../../operations/index.ts'
-import type { Draft, StateView } from '../../../state/index.ts'
+import { type Draft, dataReplicas, type StateView } from '../../../state/index.ts'
 import { moveSnapshots } from '../replica/move-start.ts'
-import { dataReplicas } from '../replica/preconditions.ts'
 import { isMovable } from '../replica/snapshot-copies.ts'
 import { volumeSubject } from '../replica/volume-record.ts'
 

@@ -12,6 +12,7 @@ import {
 import {
   allowsRemoteAccess,
   type Draft,
+  dataReplicas,
   replicaNodes,
   type StateView,
 } from '../../../state/index.ts'
@@ -19,7 +20,6 @@ import { refuseVolume } from '../../common/refuse.ts'
 import { requirePoolCapacity, withNewDataReplica } from '../replica/allocation.ts'
 import { moveToSyncedReplica } from '../replica/move-start.ts'
 import { whyReplicationIncompatible } from '../replica/move-target.ts'
-import { dataReplicas } from '../replica/preconditions.ts'
 import { requireDisklessSupport } from '../volume/attach-checks.ts'
 import { warnLeftBehind } from './snapshots.ts'
 

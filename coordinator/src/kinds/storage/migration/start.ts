@@ -11,18 +11,20 @@ import {
 } from '@keelson/shared/model'
 import { preemptOperations, requireNoConflict, startOperation } from '../../../operations/index.ts'
 import { brokenVolumeRules } from '../../../placement/index.ts'
-import { createDraft, createTrialState, type Draft, type StateView } from '../../../state/index.ts'
+import {
+  createDraft,
+  createTrialState,
+  type Draft,
+  dataReplicas,
+  type StateView,
+} from '../../../state/index.ts'
 import { type CommandOf, type Decision, findVolume } from '../../common/index.ts'
 import { newMeta } from '../../common/lookup.ts'
 import { refuseVolume } from '../../common/refuse.ts'
 import { addReplica } from '../replica/add.ts'
 import { alwaysUsesDrbd, describeReplicaLocations } from '../replica/allocation.ts'
 import { isEncryptedAtRest } from '../replica/encryption.ts'
-import {
-  dataReplicas,
-  describeReplicaPhases,
-  requireInitialized,
-} from '../replica/preconditions.ts'
+import { describeReplicaPhases, requireInitialized } from '../replica/preconditions.ts'
 import { withStatus } from '../replica/status.ts'
 import { putVolume, requireAvailable, touchNodes, volumeSubject } from '../replica/volume-record.ts'
 import { isReplicated } from '../volume/attach.ts'

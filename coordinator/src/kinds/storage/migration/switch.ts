@@ -5,10 +5,9 @@ import {
   type Volume,
   type VolumeMigration,
 } from '@keelson/shared/model'
-import type { Draft } from '../../../state/index.ts'
+import { type Draft, dataReplicas } from '../../../state/index.ts'
 import { findPartialRestore } from '../../common/partial-restore.ts'
 import { describeReplicaLocations } from '../replica/allocation.ts'
-import { dataReplicas } from '../replica/preconditions.ts'
 import { withStatus } from '../replica/status.ts'
 import { touchNodes, volumeSubject, withoutAttachment } from '../replica/volume-record.ts'
 import { markDeleting } from '../volume/volume.ts'

@@ -6,6 +6,7 @@ import { demandOfVolume, placeVolume } from '../../../placement/index.ts'
 import {
   allowsRemoteAccess,
   dataBytesOf,
+  dataReplicas,
   type StateView,
   volumeSectorBytes,
 } from '../../../state/index.ts'
@@ -19,7 +20,6 @@ import {
 } from '../replica/allocation.ts'
 import { isEncryptedAtRest } from '../replica/encryption.ts'
 import { placeAddedReplica } from '../replica/move-target.ts'
-import { dataReplicas } from '../replica/preconditions.ts'
 import { checkVolumeNames, completeVolumeSpec } from '../replica/volume-record.ts'
 import { isReplicated } from '../volume/attach.ts'
 import { activeVmsOf } from './checks.ts'

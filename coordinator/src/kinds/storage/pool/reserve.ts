@@ -13,6 +13,7 @@ import {
 import { tryFailOperation } from '../../../operations/index.ts'
 import {
   type Draft,
+  dataReplicas,
   firstReplica,
   incomingBytesOf,
   incomingSnapshotBytes,
@@ -20,7 +21,6 @@ import {
 } from '../../../state/index.ts'
 import { imageCacheVolumeIn, pendingImageWrites } from '../image-copy/index.ts'
 import { whyReserveIsUsed } from '../replica/pool-space.ts'
-import { dataReplicas } from '../replica/preconditions.ts'
 import { withStatus } from '../replica/status.ts'
 import { markDeleting } from '../volume/volume.ts'
 

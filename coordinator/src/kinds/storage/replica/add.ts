@@ -25,6 +25,7 @@ import { demandOfVolume, volumeWarnings } from '../../../placement/index.ts'
 import {
   createDraft,
   type Draft,
+  dataReplicas,
   isLimitedToTwoNodes,
   type StateView,
 } from '../../../state/index.ts'
@@ -38,12 +39,7 @@ import { isComplete } from './completion.ts'
 import { warnOfLostEncryption } from './encryption.ts'
 import { moveSnapshots } from './move-start.ts'
 import { placeAddedReplica } from './move-target.ts'
-import {
-  dataReplicas,
-  describeReplicaPhases,
-  hasSynced,
-  requireInitialized,
-} from './preconditions.ts'
+import { describeReplicaPhases, hasSynced, requireInitialized } from './preconditions.ts'
 import { requireCurrentReplica } from './proof.ts'
 import { retireReplica, waitToRetire, whyNotRemovable } from './removal.ts'
 import { copiedPercent } from './report.ts'

@@ -4,10 +4,9 @@
  * them Outdated, and DRBD promotes none.
  */
 import { isDiskful, isLinked, type Replica, type Volume } from '@keelson/shared/model'
-import type { Draft, StateView } from '../../../state/index.ts'
+import { type Draft, dataReplicas, type StateView } from '../../../state/index.ts'
 import { hasCondition, withCondition, withoutConditions } from './conditions.ts'
 import { isFresh } from './epochs.ts'
-import { dataReplicas } from './preconditions.ts'
 
 /** Prefix of a condition type, followed by the node that marks the data UpToDate. */
 const ALL_OUTDATED = 'AllOutdated.'

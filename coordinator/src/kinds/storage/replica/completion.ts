@@ -1,7 +1,8 @@
 /** Decides when a new replica has all of the volume's data, so that an add or a move can end. */
+
 import { isDiskful, type Replica, type Volume } from '@keelson/shared/model'
+import { dataReplicas } from '../../../state/index.ts'
 import { isConnected, seesUpToDate } from './connections.ts'
-import { dataReplicas } from './preconditions.ts'
 
 /**
  * Whether a replica is Ready, has the volume's actual size, and needs no further confirmation of

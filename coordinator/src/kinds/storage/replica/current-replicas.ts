@@ -6,16 +6,15 @@
 
 import type { Replica, SoleCopy, Volume } from '@keelson/shared/model'
 import {
+  dataReplicas,
   recordedCopies,
   replicationProfileOf,
   type StateView,
-  stayingReplicas,
 } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
 import { hasComparedWith, seesUpToDate } from './connections.ts'
 import { isFresh, isReporting } from './epochs.ts'
 import { describeUnsentWrites } from './out-of-sync.ts'
-import { dataReplicas } from './preconditions.ts'
 import { findReplica } from './status.ts'
 import { activeWriters } from './writers.ts'
 
@@ -37,7 +36,7 @@ export function showsAllWrites(state: StateView, volume: Volume, replica: Replic
 
 /** The online data replicas that had every write at their last report. */
 export function replicasWithAllWrites(state: StateView, volume: Volume): readonly Replica[] {
-  return stayingReplicas(state, volume).filter(
+  return dataReplicas(volume).filter(
     (replica) => isOnline(state, replica.node) && showsAllWrites(state, volume, replica),
   )
 }
@@ -49,7 +48,7 @@ export function nodesNewerThan(
   replica: Replica,
 ): readonly string[] {
   const { soleCopies = [] } = volume.status
-  const peers = stayingReplicas(state, volume)
+  const peers = dataReplicas(volume)
     .map(({ node }) => node)
     .filter((node) => node !== replica.node && !isGivenUp(volume, node))
 
@@ -135,7 +134,7 @@ function isGivenUp(volume: Volume, node: string): boolean {
 
 /** The data replicas that `witness` reports as UpToDate, with its own. */
 export function inSyncWith(state: StateView, volume: Volume, witness: Replica): readonly Replica[] {
-  return stayingReplicas(state, volume).filter((replica) =>
+  return dataReplicas(volume).filter((replica) =>
     replica.node === witness.node
       ? hasUsableData(volume, witness)
       : seesUpToDate(witness, replica.node) &&

@@ -12,9 +12,9 @@ import {
   type Volume,
 } from '@keelson/shared/model'
 import {
+  dataReplicas,
   isLimitedToTwoNodes,
   type StateView,
-  stayingReplicas,
   wantedCopies,
   writesAloneByDesign,
 } from '../../../state/index.ts'
@@ -125,7 +125,7 @@ function mayWriteAlone(
 
   // A resize makes the peers Inconsistent, and the writer's DRBD does not always notice.
   if (isDiskful(replica) && isGrowing(volume)) return true
-  if (inSyncCount >= wantedCopies(state, volume)) return false
+  if (inSyncCount >= wantedCopies(volume)) return false
   if (stage === 'Alone' || stage === 'Ending') return true
 
   // A diskless writer keeps quorum through a peer that has it.
@@ -142,7 +142,7 @@ function mayLeaveSecondPrimary(state: StateView, volume: Volume, node: string): 
   if (second === undefined) return true
 
   const isSource = volume.status.attachments?.[0]?.node === node
-  const isPair = stayingReplicas(state, volume).length === 2 && !findSoleCopy(volume, second)
+  const isPair = dataReplicas(volume).length === 2 && !findSoleCopy(volume, second)
   const hasLeft = isNodeLost(state, volume, second) || findSoleCopy(volume, node)?.stage === 'Alone'
   return isSource && isPair && hasLeft
 }
@@ -153,12 +153,12 @@ function isGrowing({ spec, status }: Volume): boolean {
 
 /** Whether the missing peers may be about to connect, or may offer two disks elsewhere. */
 function shouldAwaitPeers(state: StateView, volume: Volume, writer: Replica, now: number): boolean {
-  const peers = stayingReplicas(state, volume).filter(({ node }) => node !== writer.node)
+  const peers = dataReplicas(volume).filter(({ node }) => node !== writer.node)
   const missing = peers.filter(({ node }) => !isConnected(writer, node))
   if (missing.every(({ node, phase }) => !isOnline(state, node) || phase === 'Failed')) return false
 
   // A running writer stalls, so it waits only if the others have enough disks among themselves.
-  const hasAlternative = missing.length >= wantedCopies(state, volume)
+  const hasAlternative = missing.length >= wantedCopies(volume)
   if (writer.replication?.role === 'Primary' && !hasAlternative) return false
 
   const attachment = volume.status.attachments?.find(({ node }) => node === writer.node)

@@ -1,8 +1,13 @@
 /** Accounts for a replica whose disk is gone for good, with its node or its pool. */
 import { isDiskful, isRetired, type Replica, type Volume } from '@keelson/shared/model'
-import { isLimitedToTwoNodes, recordedCopies, type StateView } from '../../../state/index.ts'
+import {
+  dataReplicas,
+  isLimitedToTwoNodes,
+  recordedCopies,
+  type StateView,
+} from '../../../state/index.ts'
 import { replicasWithAllWrites } from './current-replicas.ts'
-import { dataReplicas, hasSynced } from './preconditions.ts'
+import { hasSynced } from './preconditions.ts'
 import { reinstate, retiredReplicas, withRetiredNode } from './retirement.ts'
 import { findSoleCopy, withoutSoleCopy, withUnknownWriter } from './sole-copies.ts'
 import { findReplica, unlessEmpty, withStatus } from './status.ts'

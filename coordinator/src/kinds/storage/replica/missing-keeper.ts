@@ -5,11 +5,11 @@
 import type { Replica, Volume } from '@keelson/shared/model'
 import {
   createDraft,
+  dataReplicas,
   isProvableWithout,
   recordedCopies,
   type Stamp,
   type StateView,
-  stayingReplicas,
   type Write,
 } from '../../../state/index.ts'
 import { hasSynced } from './preconditions.ts'
@@ -37,7 +37,7 @@ export function* missingKeeperWrites(
 
   for (const name of new Set(missing.flatMap((node) => [...state.nodeIndex.volumesOn(node)]))) {
     const volume = state.volumes.get(name)!
-    const marked = withPossibleGrants(state, volume, missing, stamp.now)
+    const marked = withPossibleGrants(volume, missing, stamp.now)
     if (marked === volume) continue
 
     const draft = createDraft(state, stamp)
@@ -47,17 +47,12 @@ export function* missingKeeperWrites(
   }
 }
 
-function withPossibleGrants(
-  state: StateView,
-  original: Volume,
-  missing: readonly string[],
-  now: number,
-): Volume {
+function withPossibleGrants(original: Volume, missing: readonly string[], now: number): Volume {
   const { meta, status } = original
   const isReplicated = status.replicas.some(({ drbdNodeId }) => drbdNodeId !== undefined)
   if (!isReplicated || meta.deletionRequestedAt !== undefined) return original
 
-  const holders = possibleSoleCopies(state, original, missing)
+  const holders = possibleSoleCopies(original, missing)
   let volume = original
   for (const replica of holders) {
     const copy = findSoleCopy(volume, replica.node) ?? soleCopyOn(replica, 'Guarded', now)
@@ -78,11 +73,7 @@ function withPossibleGrants(
 }
 
 /** The replicas to list, so that they account for every write that was or may have been made. */
-function possibleSoleCopies(
-  state: StateView,
-  volume: Volume,
-  missing: readonly string[],
-): readonly Replica[] {
+function possibleSoleCopies(volume: Volume, missing: readonly string[]): readonly Replica[] {
   const { retiredNodes = [], soleCopies = [] } = volume.status
   const isMissing = ({ node }: { readonly node: string }): boolean => missing.includes(node)
 
@@ -93,7 +84,7 @@ function possibleSoleCopies(
   }
 
   // Other replicas become the writer only if they can prove by themselves that they are current.
-  const replicas = stayingReplicas(state, volume)
+  const replicas = dataReplicas(volume)
   const remaining = replicas.filter((replica) => !isMissing(replica)).map(({ node }) => node)
   const record = { copies: recordedCopies(volume), retiredCount: retiredNodes.length, soleCopies }
   return isProvableWithout(record, remaining) ? replicas.filter(isMissing).filter(hasSynced) : []

@@ -1,11 +1,11 @@
 /** Finds the source and target of a move, and keeps one or both of them when it ends. */
 
 import type { Replica, ReplicaMove, Volume } from '@keelson/shared/model'
-import { type Draft, heldSource, isLimitedToTwoNodes } from '../../../state/index.ts'
+import { type Draft, dataReplicas, heldSource, isLimitedToTwoNodes } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
 import { isInFailedPool } from './failed-pools.ts'
 import { crowdsDomain } from './move-target.ts'
-import { dataReplicas, hasSynced } from './preconditions.ts'
+import { hasSynced } from './preconditions.ts'
 import { retireReplica } from './removal.ts'
 import { acceptAsCurrent } from './sole-copies.ts'
 import { findReplica, withStatus } from './status.ts'

@@ -31,7 +31,7 @@ import {
   type StepResult,
   type Wait,
 } from '../../../operations/index.ts'
-import { type Draft, heldSource, type StateView } from '../../../state/index.ts'
+import { type Draft, dataReplicas, heldSource, type StateView } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
 import { refusePrecondition, refuseVolumeInUse } from '../../common/refuse.ts'
 import { commandToVacate, describeAttachedUse, vmRequiringLocalReplica } from './busy.ts'
@@ -49,7 +49,6 @@ import {
   withTargetInSpecNodes,
 } from './move-ends.ts'
 import { onLossWhileCopying, onLossWhileDropping } from './move-node-loss.ts'
-import { dataReplicas } from './preconditions.ts'
 import { waitToRetire, whyNotRemovable } from './removal.ts'
 import { copiedPercent } from './report.ts'
 import {

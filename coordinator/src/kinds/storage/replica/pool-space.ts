@@ -5,8 +5,7 @@ import {
   type EffectivePolicy,
   effectivePolicy,
 } from '../../../placement/index.ts'
-import { type PoolCandidate, poolId, type StateView } from '../../../state/index.ts'
-import { dataReplicas } from './preconditions.ts'
+import { dataReplicas, type PoolCandidate, poolId, type StateView } from '../../../state/index.ts'
 
 /**
  * Describes a thin pool of the volume that has less free space than a copy must leave for the

@@ -1,5 +1,5 @@
 /** Lists a volume's data replicas, and checks that they are fully created and synced. */
-import { isDiskful, type Replica, type Volume, wasProvisioned } from '@keelson/shared/model'
+import { type Replica, type Volume, wasProvisioned } from '@keelson/shared/model'
 import { refuseVolume } from '../../common/refuse.ts'
 
 /**
@@ -27,11 +27,6 @@ export function requireInitialized(volume: Volume, problem: string): void {
 /** Whether DRBD is set up for the volume, but no replica has ever reported UpToDate data. */
 export function isBeforeFirstSync({ status }: Volume): boolean {
   return !status.initialized && status.replicas.some(({ replication }) => replication !== undefined)
-}
-
-/** The volume's diskful replicas, except those that are being deleted. */
-export function dataReplicas({ status }: Volume): readonly Replica[] {
-  return status.replicas.filter((replica) => isDiskful(replica) && replica.phase !== 'Deleting')
 }
 
 /** Whether the replica had all of the volume's data when its node last reported on it. */

@@ -3,7 +3,7 @@
 import { KeelsonError } from '@keelson/shared/errors'
 import type { Replica, Volume } from '@keelson/shared/model'
 import { OUT_OF_SYNC } from '@keelson/shared/model'
-import { isLimitedToTwoNodes, type StateView, stayingReplicas } from '../../../state/index.ts'
+import { dataReplicas, isLimitedToTwoNodes, type StateView } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
 import { isConnected } from './connections.ts'
 import { hasUsableData, nodesNewerThan, replicasWithAllWrites } from './current-replicas.ts'
@@ -21,7 +21,7 @@ export interface Obstacle {
 export function whyNoneCurrent(state: StateView, volume: Volume): Obstacle | undefined {
   if (replicasWithAllWrites(state, volume).length > 0) return undefined
 
-  const candidates = stayingReplicas(state, volume).filter(
+  const candidates = dataReplicas(volume).filter(
     ({ node, replication }) =>
       isOnline(state, node) && /^(UpToDate|Consistent|Outdated)$/.test(replication?.disk ?? ''),
   )

@@ -5,11 +5,11 @@
 
 import type { Replica, Volume } from '@keelson/shared/model'
 import {
+  dataReplicas,
   heldSource,
   MINIMUM_COPIES,
   recordedCopies,
   type StateView,
-  stayingReplicas,
   wantedCopies,
 } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
@@ -29,7 +29,7 @@ interface Proof {
 
 /** Updates the record to what the reports prove. */
 export function recordRedundancy(state: StateView, original: Volume, now: number): Volume {
-  const wanted = wantedCopies(state, original)
+  const wanted = wantedCopies(original)
   const volume = withCopies(original, Math.min(wanted, recordedCopies(original)))
   const { retiredNodes, soleCopies } = volume.status
   if (!retiredNodes && !soleCopies && recordedCopies(volume) === wanted) return volume
@@ -45,7 +45,7 @@ export function recordRedundancy(state: StateView, original: Volume, now: number
   }
 
   // A retired replica keeps its data while it could still be one of too few copies.
-  const usable = stayingReplicas(state, volume).filter(
+  const usable = dataReplicas(volume).filter(
     ({ node, phase }) => isOnline(state, node) && phase !== 'Failed',
   )
 
@@ -66,7 +66,7 @@ export function recordRedundancy(state: StateView, original: Volume, now: number
 export function listSourceOfNewReplica(state: StateView, volume: Volume, now: number): Volume {
   const stored = state.volumes.get(volume.meta.name)
   if (!stored || volume.status.soleCopies || activeWriters(volume).length > 0) return volume
-  if (stayingReplicas(state, volume).length <= stayingReplicas(state, stored).length) return volume
+  if (dataReplicas(volume).length <= dataReplicas(stored).length) return volume
 
   const proof = proveRedundancy(state, stored)
   if (!proof || proof.diskCount >= recordedCopies(stored)) return volume
@@ -96,7 +96,7 @@ function proveRedundancy(state: StateView, volume: Volume): Proof | undefined {
 function findWitnesses(state: StateView, volume: Volume): readonly Replica[] {
   const writers = activeWriters(volume)
   if (writers.length === 0) {
-    const current = stayingReplicas(state, volume).filter((one) => isCurrent(state, volume, one))
+    const current = dataReplicas(volume).filter((one) => isCurrent(state, volume, one))
     const diskCountOf = (replica: Replica): number => inSyncWith(state, volume, replica).length
     return current.toSorted((a, b) => diskCountOf(b) - diskCountOf(a)).slice(0, 1)
   }
@@ -115,7 +115,7 @@ function findWitnesses(state: StateView, volume: Volume): readonly Replica[] {
 function willStayRedundant(state: StateView, volume: Volume, { witnesses }: Proof): boolean {
   if (activeWriters(volume).length === 0) return true
 
-  const wanted = wantedCopies(state, volume)
+  const wanted = wantedCopies(volume)
   const isAlone = volume.status.soleCopies?.some(({ stage }) => stage === 'Alone')
   return (
     !isAlone &&

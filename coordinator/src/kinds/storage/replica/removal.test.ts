@@ -1,7 +1,12 @@
 import { RACK_LABEL } from '@keelson/shared/model'
 import { describe, expect, it } from 'vitest'
 import { deriveDesiredState } from '../../../nodes/dispatch/index.ts'
-import { checkInvariants, RECORD_SCHEMAS, withSourceBack } from '../../../state/index.ts'
+import {
+  checkInvariants,
+  dataReplicas,
+  RECORD_SCHEMAS,
+  withSourceBack,
+} from '../../../state/index.ts'
 import { keepsDataAndNotifiesNodes } from '../../../testing/operations/checks.ts'
 import {
   loadCluster,
@@ -15,7 +20,6 @@ import {
   statusOf,
   takeOffline,
 } from '../../../testing/operations/replica-reports.ts'
-import { dataReplicas } from './preconditions.ts'
 
 /** The target d is complete, and the move waits for a detach from a. */
 const COPIED = ['volume attach v --node a', 'volume move v --from a --to d']

@@ -18,6 +18,7 @@ import { offlineWait, type Wait } from '../../../operations/index.ts'
 import {
   asRetired,
   type Draft,
+  dataReplicas,
   isLimitedToTwoNodes,
   type StateView,
   withSourceBack,
@@ -26,7 +27,7 @@ import { isOnline } from '../../common/lookup.ts'
 import { replicasWithAllWrites } from './current-replicas.ts'
 import { isFresh } from './epochs.ts'
 import { describeUnsentWrites } from './out-of-sync.ts'
-import { dataReplicas, describeReplicaPhases, hasSynced } from './preconditions.ts'
+import { describeReplicaPhases, hasSynced } from './preconditions.ts'
 import { whyNotCurrent } from './proof.ts'
 import { findSoleCopy } from './sole-copies.ts'
 import { isTransferred } from './transfer.ts'

@@ -1,10 +1,9 @@
 /** Separates two replicas that an interrupted move has left in one failure domain. */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { Volume } from '@keelson/shared/model'
-import type { Draft } from '../../../state/index.ts'
+import { type Draft, dataReplicas } from '../../../state/index.ts'
 import { moveReplica } from './move-start.ts'
 import { crowdsDomain, placeMovedReplica } from './move-target.ts'
-import { dataReplicas } from './preconditions.ts'
 import { findReplica, withStatus } from './status.ts'
 import { putVolume } from './volume-record.ts'
 

@@ -4,12 +4,11 @@
  * order is: administrator priority, fewest complete replicas, already running, soonest finished.
  */
 import { isDiskful, type Replica, type Resync, sameData, type Volume } from '@keelson/shared/model'
-import { createDraft, createSelection, type StateView } from '../../../state/index.ts'
+import { createDraft, createSelection, dataReplicas, type StateView } from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
 import { findVolume, refuseStillDeleting } from '../../common/lookup.ts'
 import { refuseVolume } from '../../common/refuse.ts'
 import { replicationSettings } from '../replication/settings.ts'
-import { dataReplicas } from './preconditions.ts'
 import { withStatus } from './status.ts'
 import { putVolume, touchNodes } from './volume-record.ts'
 

@@ -5,15 +5,14 @@
 
 import { isRetired, type Replica, type Volume } from '@keelson/shared/model'
 import {
+  dataReplicas,
   isLimitedToTwoNodes,
   type StateView,
-  stayingReplicas,
   withRejoined,
 } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
 import { showsAllWrites } from './current-replicas.ts'
 import { isFresh } from './epochs.ts'
-import { dataReplicas } from './preconditions.ts'
 import { withStatus } from './status.ts'
 
 /** Counts the node's disk among those that may have writes, until the others are proven current. */
@@ -35,7 +34,7 @@ export function reinstateIfNeeded(state: StateView, volume: Volume): Volume {
   // remote writer may be on any replica.
   if (volume.status.soleCopies?.every(({ remote }) => !remote)) return volume
 
-  const staying = stayingReplicas(state, volume)
+  const staying = dataReplicas(volume)
   if (staying.length >= 2 && isLimitedToTwoNodes(state, volume)) return volume
 
   const hasNoProof = (replica: Replica): boolean =>

@@ -18,13 +18,13 @@ import { claimsOn, type StepResult, startOperation, type Wait } from '../../../o
 import {
   createTally,
   type Draft,
+  dataReplicas,
   poolId,
   type StateView,
   storedSchemaVersions,
 } from '../../../state/index.ts'
 import { withoutMove } from './move-ends.ts'
 import { putMove } from './move-start.ts'
-import { dataReplicas } from './preconditions.ts'
 import {
   areCopiesSettled,
   copyOn,

@@ -6,10 +6,15 @@ import {
   provisionableBytes,
   whyCopyDoesNotFit,
 } from '../../../placement/index.ts'
-import { poolId, type StateView, snapshotDataBytes, snapshotPromise } from '../../../state/index.ts'
+import {
+  dataReplicas,
+  poolId,
+  type StateView,
+  snapshotDataBytes,
+  snapshotPromise,
+} from '../../../state/index.ts'
 import { refuseVolume } from '../../common/refuse.ts'
 import type { PoolLocation } from './allocation.ts'
-import { dataReplicas } from './preconditions.ts'
 import { copyOn, isLastCopy } from './snapshot-copies.ts'
 import { targetProblem } from './transfer.ts'
 

@@ -12,12 +12,11 @@ import {
   type Volume,
 } from '@keelson/shared/model'
 import { preemptOperations } from '../../../operations/index.ts'
-import { createDraft, type Draft, type StateView } from '../../../state/index.ts'
+import { createDraft, type Draft, dataReplicas, type StateView } from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
 import { findVolume } from '../../common/lookup.ts'
 import { refuseVolume, refuseVolumeInUse } from '../../common/refuse.ts'
 import { isConnected, isQuorate, outOfSyncBytes } from './connections.ts'
-import { dataReplicas } from './preconditions.ts'
 import { acceptAsCurrent, findSoleCopy, withUnknownWriter } from './sole-copies.ts'
 import { withStatus } from './status.ts'
 import { isUsedOn } from './unreachable-node.ts'

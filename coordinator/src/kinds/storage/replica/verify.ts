@@ -10,13 +10,13 @@ import {
   type StepResult,
   startOperation,
 } from '../../../operations/index.ts'
-import { createDraft, type Draft, type StateView } from '../../../state/index.ts'
+import { createDraft, type Draft, dataReplicas, type StateView } from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
 import { findVolume, isOnline } from '../../common/lookup.ts'
 import { refuseVolume } from '../../common/refuse.ts'
 import { disconnectedReplicaPair } from './connections.ts'
 import { refuseWhileOutOfSync } from './out-of-sync.ts'
-import { dataReplicas, requireInitialized } from './preconditions.ts'
+import { requireInitialized } from './preconditions.ts'
 import { withStatus } from './status.ts'
 import {
   putVolume,

@@ -1,6 +1,6 @@
 /** Says why an attached node cannot write, in the volume's Writable condition. */
 import { isDiskful, type Replica, type Volume } from '@keelson/shared/model'
-import { type StateView, stayingReplicas } from '../../../state/index.ts'
+import { dataReplicas, type StateView } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
 import { isConnected } from './connections.ts'
 import { inSyncWith, replicasWithAllWrites } from './current-replicas.ts'
@@ -58,7 +58,7 @@ function whyOfflineWriterWaits(state: StateView, volume: Volume, node: string): 
 
 function whyUnproven(state: StateView, volume: Volume, replica: Replica): Obstacle | undefined {
   const replaced = activeWriters(volume).find(({ stage }) => stage === 'Replaced')?.node
-  const silent = stayingReplicas(state, volume).find(
+  const silent = dataReplicas(volume).find(
     ({ node }) => node !== replaced && !isOnline(state, node),
   )?.node
 
@@ -74,7 +74,7 @@ function whyUnproven(state: StateView, volume: Volume, replica: Replica): Obstac
 }
 
 function describeMissingPeers(state: StateView, volume: Volume, writer: Replica): string {
-  const missing = stayingReplicas(state, volume)
+  const missing = dataReplicas(volume)
     .map(({ node }) => node)
     .filter((node) => node !== writer.node && !isConnected(writer, node))
   if (missing.length === 0) return 'wait for the resync'

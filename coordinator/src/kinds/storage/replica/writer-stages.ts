@@ -7,12 +7,12 @@
  */
 
 import { isDiskful, type PossibleWriter, type Replica, type Volume } from '@keelson/shared/model'
-import type { StateView } from '../../../state/index.ts'
 import {
+  dataReplicas,
   dualPrimaryCopies,
   hasLocalAccess,
   isLimitedToTwoNodes,
-  stayingReplicas,
+  type StateView,
   writesAloneByDesign,
 } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
@@ -129,7 +129,7 @@ function hasReleased(state: StateView, volume: Volume, { node, stage }: Possible
 }
 
 function isRefusedByEnough(state: StateView, volume: Volume, node: string): boolean {
-  return lacksDisks(state, volume, node, (replica) => hasApplied(state, replica))
+  return lacksDisks(volume, node, (replica) => hasApplied(state, replica))
 }
 
 /**
@@ -195,7 +195,7 @@ function acceptsSecondPrimary(state: StateView, volume: Volume, writer: Possible
   if (findSoleCopy(volume, writer.node)?.stage === 'Alone') return false
 
   // DRBD applies a quorum setting only while it has the disks for it.
-  const hasDisks = inSyncWith(state, volume, source).length >= dualPrimaryCopies(state, volume)
+  const hasDisks = inSyncWith(state, volume, source).length >= dualPrimaryCopies(volume)
   return hasDisks && hasApplied(state, source)
 }
 
@@ -221,7 +221,7 @@ export function afterReboot(state: StateView, volume: Volume, node: string): Vol
   if (!writer || !activeWriters(volume).includes(writer)) return volume
 
   // With two peers, it goes on when its disk fails. That disk can work again after the boot.
-  const mayHaveLostDisk = writer.stage === 'Attached' && stayingReplicas(state, volume).length > 2
+  const mayHaveLostDisk = writer.stage === 'Attached' && dataReplicas(volume).length > 2
   if (!mayHaveLostDisk && !findSoleCopy(volume, node)?.remote) return volume
 
   // Its last writes may be newer than every report.

@@ -3,12 +3,7 @@
  * `status.writers`.
  */
 import { isDiskful, type PossibleWriter, type Replica, type Volume } from '@keelson/shared/model'
-import {
-  needsQuorum,
-  recordedCopies,
-  type StateView,
-  stayingReplicas,
-} from '../../../state/index.ts'
+import { dataReplicas, needsQuorum, recordedCopies, type StateView } from '../../../state/index.ts'
 import { isFresh } from './epochs.ts'
 import { findReplica, unlessEmpty, withStatus } from './status.ts'
 import { isConfirmedOff, isNodeLost } from './unreachable-node.ts'
@@ -54,7 +49,7 @@ export function isOutvoted(state: StateView, volume: Volume, node: string): bool
       (peer) => peer.node === node && peer.connection === 'Connected',
     )
 
-  return lacksDisks(state, volume, node, isOutOfReach)
+  return lacksDisks(volume, node, isOutOfReach)
 }
 
 /** Whether the node reports a loss of quorum when it loses its peers. */
@@ -65,13 +60,12 @@ export function stopsWithoutPeers(state: StateView, volume: Volume, node: string
 
 /** Whether the node can add no write to its peers without the replicas that are out of reach. */
 export function lacksDisks(
-  state: StateView,
   volume: Volume,
   node: string,
   isOutOfReach: (replica: Replica) => boolean,
 ): boolean {
   const { retiredNodes = [], soleCopies = [] } = volume.status
-  const inReach = stayingReplicas(state, volume).filter((replica) => !isOutOfReach(replica))
+  const inReach = dataReplicas(volume).filter((replica) => !isOutOfReach(replica))
   const peers = [...inReach.map((replica) => replica.node), ...retiredNodes].filter(
     (peer) => peer !== node,
   )

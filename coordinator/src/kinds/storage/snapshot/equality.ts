@@ -3,9 +3,8 @@
  * sync.
  */
 import type { SnapshotMoment, Volume } from '@keelson/shared/model'
-import type { StateView } from '../../../state/index.ts'
+import { dataReplicas, type StateView } from '../../../state/index.ts'
 import { isConnected, outOfSyncBytes } from '../replica/connections.ts'
-import { dataReplicas } from '../replica/preconditions.ts'
 
 /**
  * Whether a snapshot that has just been taken of the volume is the same on every node. Each

@@ -28,7 +28,7 @@ import {
   startUidOf,
   type Wait,
 } from '../../../operations/index.ts'
-import { createDraft, type Draft, type StateView } from '../../../state/index.ts'
+import { createDraft, type Draft, dataReplicas, type StateView } from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
 import { derivedUid } from '../../common/compose.ts'
 import { renewGenerationIds } from '../../common/generation-id.ts'
@@ -38,7 +38,7 @@ import { refusePrecondition } from '../../common/refuse.ts'
 import { recordRequest, retriedRollback } from '../../common/request-id.ts'
 import { isAtRest } from '../../common/vm-holds.ts'
 import { withSnapshotHoldersFirst } from '../replica/allocation.ts'
-import { dataReplicas, hasSynced } from '../replica/preconditions.ts'
+import { hasSynced } from '../replica/preconditions.ts'
 import {
   holdsLastSnapshot,
   otherSnapshotHolders,

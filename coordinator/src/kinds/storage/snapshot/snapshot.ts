@@ -13,6 +13,7 @@ import { requireNoConflict, startOperation } from '../../../operations/index.ts'
 import {
   createDraft,
   type Draft,
+  dataReplicas,
   MAXIMUM_WRITES,
   poolId,
   type StateView,
@@ -24,7 +25,6 @@ import { refuseInvalid, refuseOccupied, refuseVolume } from '../../common/refuse
 import { requireSnapshotCapacity } from '../replica/allocation.ts'
 import { disconnectedFromWriter, disconnectedReplicaPair } from '../replica/connections.ts'
 import { refuseWhileOutOfSync } from '../replica/out-of-sync.ts'
-import { dataReplicas } from '../replica/preconditions.ts'
 import { requireAvailable } from '../replica/volume-record.ts'
 import { abortSnapshot, writerNodes } from './consistency-group.ts'
 

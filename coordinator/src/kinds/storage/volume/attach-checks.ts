@@ -10,6 +10,7 @@ import {
 } from '@keelson/shared/model'
 import {
   allowsRemoteAccess,
+  dataReplicas,
   dualPrimaryCopies,
   heldSource,
   isDisklessWriter,
@@ -24,7 +25,6 @@ import { refuseVolume, refuseVolumeInUse } from '../../common/refuse.ts'
 import { freeDrbdNodeId, newReplica } from '../replica/allocation.ts'
 import { isConnected } from '../replica/connections.ts'
 import { inSyncWith, replicasWithAllWrites, showsAllWrites } from '../replica/current-replicas.ts'
-import { dataReplicas } from '../replica/preconditions.ts'
 import { whyNoneCurrent, whyNotCurrent } from '../replica/proof.ts'
 import { findReplica, withStatus } from '../replica/status.ts'
 import { whyNotWritable } from '../replica/write-waits.ts'
@@ -233,7 +233,7 @@ export function requireDualPrimarySafe(
 
   // With fewer disks, both nodes would freeze, and neither may continue alone.
   const inSyncCount = inSyncWith(state, volume, source).length
-  const needed = dualPrimaryCopies(state, volume)
+  const needed = dualPrimaryCopies(volume)
   if (inSyncCount < needed && !writesAloneByDesign(state, volume)) {
     const problem = `${first.node} has ${inSyncCount} of the ${needed} replicas in sync that this needs`
     refuseVolume(volume, `cannot be shared: ${problem}`, 'wait for the resync')

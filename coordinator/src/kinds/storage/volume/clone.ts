@@ -29,6 +29,7 @@ import {
 import {
   createDraft,
   type Draft,
+  dataReplicas,
   matchesSectors,
   poolId,
   type StateView,
@@ -56,7 +57,7 @@ import {
 } from '../replica/allocation.ts'
 import { refuseAttached, refuseInUse } from '../replica/busy.ts'
 import { placeAddedReplica, whyReplicationIncompatible } from '../replica/move-target.ts'
-import { dataReplicas, hasSynced } from '../replica/preconditions.ts'
+import { hasSynced } from '../replica/preconditions.ts'
 import { retireReplica, waitToRetire } from '../replica/removal.ts'
 import { findReplica } from '../replica/status.ts'
 import {

@@ -9,10 +9,9 @@ import {
   type Volume,
 } from '@keelson/shared/model'
 import { brokenTenantRule, brokenVolumeRules } from '../../../placement/index.ts'
-import type { Draft, StateView } from '../../../state/index.ts'
+import { type Draft, dataReplicas, type StateView } from '../../../state/index.ts'
 import { refusePrecondition } from '../../common/refuse.ts'
 import { isUnconstrained } from '../../common/rules.ts'
-import { dataReplicas } from '../replica/preconditions.ts'
 
 /** Raises FAILED_PRECONDITION if a copy's tenant may not use the pools of the copy's source. */
 export function requireTenantRules(draft: Draft, name: string, source: Volume): void {

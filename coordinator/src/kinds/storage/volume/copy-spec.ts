@@ -3,6 +3,7 @@ import { KeelsonError } from '@keelson/shared/errors'
 import { formatSize, type Volume } from '@keelson/shared/model'
 import {
   type Draft,
+  dataReplicas,
   hasUnchosenSingleReplica,
   type ReplicaChoice,
   replicaChoiceOf,
@@ -18,7 +19,6 @@ import {
   protectionOf,
   type VolumeSource,
 } from '../../copies/index.ts'
-import { dataReplicas } from '../replica/preconditions.ts'
 import { completeVolumeSpec } from '../replica/volume-record.ts'
 import { violatesConstraints } from './copy-rules.ts'
 import { withDefaultStorage, withPlaceableReplicas } from './default-storage.ts'

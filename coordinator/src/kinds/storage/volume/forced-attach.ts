@@ -1,10 +1,9 @@
 /** Records what an administrator gives up with `volume attach --force`. */
 
 import { isDiskful, type PossibleWriter, type Volume } from '@keelson/shared/model'
-import { type StateView, wantedCopies } from '../../../state/index.ts'
+import { dataReplicas, type StateView, wantedCopies } from '../../../state/index.ts'
 import { isConnected } from '../replica/connections.ts'
 import { inSyncWith, nodesNewerThan } from '../replica/current-replicas.ts'
-import { dataReplicas } from '../replica/preconditions.ts'
 import { acceptAsCurrent, findSoleCopy } from '../replica/sole-copies.ts'
 import { findReplica, withStatus } from '../replica/status.ts'
 import { isOutvoted } from '../replica/writers.ts'
@@ -39,7 +38,7 @@ export function withForcedWriter(
       }),
     )
 
-  const hasQuorum = inSyncWith(state, volume, replica).length >= wantedCopies(state, volume)
+  const hasQuorum = inSyncWith(state, volume, replica).length >= wantedCopies(volume)
   return withStatus(acceptAsCurrent(volume, replica, hasQuorum ? 'Guarded' : 'Alone', now), {
     discardingNode: victim?.node ?? earlierVictim,
     writers: [...replaced, { node, stage: 'Attached' }],

@@ -11,6 +11,7 @@ import {
   createDraft,
   createSelection,
   type Draft,
+  dataReplicas,
   type StateView,
 } from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
@@ -22,7 +23,6 @@ import { longFailedPools } from '../replica/failed-pools.ts'
 import { gather, needsGathering, volumesToGather } from '../replica/gather.ts'
 import { findMovableReplica } from '../replica/move-source.ts'
 import { beginMove } from '../replica/move-start.ts'
-import { dataReplicas } from '../replica/preconditions.ts'
 import { requireRemovable } from '../replica/removal.ts'
 import { restoreSpread } from '../replica/restore-spread.ts'
 import { repairSnapshots, volumesLackingSnapshots } from '../replica/snapshot-repair.ts'

@@ -8,13 +8,12 @@ import {
   type StepResult,
   startOperation,
 } from '../../../operations/index.ts'
-import { createDraft, type Draft, type StateView } from '../../../state/index.ts'
+import { createDraft, type Draft, dataReplicas, type StateView } from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
 import { findVolume, refuseStillDeleting } from '../../common/lookup.ts'
 import { refuseInvalid, refuseVolume } from '../../common/refuse.ts'
 import { requireCapacityToGrow } from '../replica/allocation.ts'
 import { refuseWhileOutOfSync } from '../replica/out-of-sync.ts'
-import { dataReplicas } from '../replica/preconditions.ts'
 import { waitToRetire } from '../replica/removal.ts'
 import { findReplica } from '../replica/status.ts'
 import {

@@ -22,6 +22,7 @@ import {
   type BootChange,
   createDraft,
   type Draft,
+  dataReplicas,
   type Reinstall,
   type StateView,
   type VmRecord,
@@ -29,7 +30,6 @@ import {
 import { exceedsQuota } from '../../cluster/tenant/quota.ts'
 import { isOnline } from '../../common/lookup.ts'
 import { refusalOf } from '../../common/refuse.ts'
-import { dataReplicas } from '../../storage/replica/preconditions.ts'
 import { nodeUsingVolume } from '../../storage/snapshot/rollback.ts'
 import { endInterruption, hasLeftNode, updateKeepingNode } from '../vm/interruption.ts'
 import { powerStateOf } from '../vm/phase.ts'

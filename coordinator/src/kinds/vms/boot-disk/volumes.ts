@@ -11,6 +11,7 @@ import {
 } from '@keelson/shared/model'
 import {
   type Draft,
+  dataReplicas,
   hasUnchosenSingleReplica,
   poolId,
   type Reinstall,
@@ -24,7 +25,6 @@ import { refuseProtected } from '../../common/protection.ts'
 import { refusalOf, refuseOccupied, refusePrecondition } from '../../common/refuse.ts'
 import { endEncryptionRequirement, protectionOf } from '../../copies/index.ts'
 import { blockingSnapshots } from '../../storage/replica/busy.ts'
-import { dataReplicas } from '../../storage/replica/preconditions.ts'
 import { isReplicated } from '../../storage/volume/attach.ts'
 import { decideCreateVolume, decideDeleteVolume } from '../../storage/volume/volume.ts'
 import { freeVolumeName } from '../vm/volume-names.ts'

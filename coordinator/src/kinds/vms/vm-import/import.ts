@@ -10,6 +10,7 @@ import { startOperation } from '../../../operations/index.ts'
 import {
   createDraft,
   type Draft,
+  dataReplicas,
   type ImportedDisk,
   type StateView,
   type VmRecord,
@@ -20,7 +21,6 @@ import { findVolume, requireUnusedName } from '../../common/lookup.ts'
 import { refusePrecondition, refuseVolume } from '../../common/refuse.ts'
 import { refuseField } from '../../common/rules.ts'
 import { whyReserveIsUsed } from '../../storage/replica/pool-space.ts'
-import { dataReplicas } from '../../storage/replica/preconditions.ts'
 import { withStatus } from '../../storage/replica/status.ts'
 import { putVolume } from '../../storage/replica/volume-record.ts'
 import { decideCreateVirtualMachine } from '../vm/create.ts'

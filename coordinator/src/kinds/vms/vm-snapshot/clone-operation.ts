@@ -25,6 +25,7 @@ import {
 import {
   createDraft,
   type Draft,
+  dataReplicas,
   type Relocation,
   reservedSpaceOf,
   type StateView,
@@ -33,7 +34,6 @@ import {
 import { includeDecision, stateWithVm } from '../../common/compose.ts'
 import { moveReplica } from '../../storage/replica/move-start.ts'
 import type { MoveRequest } from '../../storage/replica/move-target.ts'
-import { dataReplicas } from '../../storage/replica/preconditions.ts'
 import { volumeSubject } from '../../storage/replica/volume-record.ts'
 import { replicaWaits } from '../../storage/replica/waits.ts'
 import { isReplicated } from '../../storage/volume/attach.ts'

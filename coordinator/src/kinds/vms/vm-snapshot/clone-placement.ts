@@ -12,6 +12,7 @@ import { brokenVolumeRules, type VmPlacement } from '../../../placement/index.ts
 import {
   type Draft,
   dataBytesOf,
+  dataReplicas,
   type Relocation,
   type ReservedSpace,
   type StateView,
@@ -19,7 +20,6 @@ import {
 import { stateAfter } from '../../common/compose.ts'
 import { notPlaceable } from '../../common/refuse.ts'
 import { protectionOf } from '../../copies/index.ts'
-import { dataReplicas } from '../../storage/replica/preconditions.ts'
 import { transferProblem } from '../../storage/replica/transfer.ts'
 import { isReplicated } from '../../storage/volume/attach.ts'
 import { volumeOf } from '../../storage/volume/writers.ts'

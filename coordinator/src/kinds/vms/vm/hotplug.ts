@@ -5,11 +5,16 @@
 
 import type { VirtualMachine } from '@keelson/shared/model'
 import { sharedVolumeCheck, whyUnreachable } from '../../../placement/index.ts'
-import type { Draft, StateView } from '../../../state/index.ts'
-import { hasLocalAccess, replicaNodes, type Stamp } from '../../../state/index.ts'
+import {
+  type Draft,
+  dataReplicas,
+  hasLocalAccess,
+  replicaNodes,
+  type Stamp,
+  type StateView,
+} from '../../../state/index.ts'
 import { refusalOf, refusePrecondition } from '../../common/refuse.ts'
 import { placeMovedReplica } from '../../storage/replica/move-target.ts'
-import { dataReplicas } from '../../storage/replica/preconditions.ts'
 import { isReplicated } from '../../storage/volume/attach.ts'
 import { isAssigned, releaseVolume } from '../../storage/volume/deferred-detach.ts'
 

@@ -14,6 +14,7 @@ import {
   createTrialState,
   type Draft,
   dataBytesOf,
+  dataReplicas,
   hasLocalAccess,
   type ReservedSpace,
   replicaNodes,
@@ -30,7 +31,6 @@ import { beginMigration, type MigrationPlan, planMigration } from '../../storage
 import { isComplete } from '../../storage/replica/completion.ts'
 import { expendableNodes, planFirstMove } from '../../storage/replica/follow.ts'
 import { moveReplica } from '../../storage/replica/move-start.ts'
-import { dataReplicas } from '../../storage/replica/preconditions.ts'
 import { findReplica } from '../../storage/replica/status.ts'
 import { LIBVIRT } from './libvirt.ts'
 import { whyNotLiveMigratable } from './migratability.ts'

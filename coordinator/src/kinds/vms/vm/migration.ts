@@ -17,6 +17,7 @@ import {
   commonNodes,
   createDraft,
   type Draft,
+  dataReplicas,
   replicaNodes,
   type StateView,
   type VmRecord,
@@ -33,7 +34,6 @@ import { notPlaceable } from '../../common/refuse.ts'
 import { recordPlacementWarnings } from '../../common/warn.ts'
 import { isInFailedPool } from '../../storage/replica/failed-pools.ts'
 import { followsItsDisks } from '../../storage/replica/offline-move.ts'
-import { dataReplicas } from '../../storage/replica/preconditions.ts'
 import { detachFrom } from '../../storage/volume/attach.ts'
 import { mayLeaveFailedDiskLive } from './failed-disks.ts'
 import { failoverDelayMs } from './failover-delay.ts'

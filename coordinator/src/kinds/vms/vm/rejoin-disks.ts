@@ -1,7 +1,6 @@
 /** Moves the reservation of a held VM to its disks, as after a failed offline move. */
-import { createTrialState, type Draft, type VmRecord } from '../../../state/index.ts'
+import { createTrialState, type Draft, dataReplicas, type VmRecord } from '../../../state/index.ts'
 import { findUnreachableDisk, hasVmHold, isAtRest } from '../../common/vm-holds.ts'
-import { dataReplicas } from '../../storage/replica/preconditions.ts'
 import { tryPlaceVmOnNode, withPlacement } from './place.ts'
 
 /**
