@@ -384,6 +384,8 @@ describe('faults', () => {
       'restore',
       '--data',
       join(cluster.directory, 'coordinator'),
+      '--archive',
+      join(cluster.directory, 'agent', 'archive'),
       backup,
     ])
 

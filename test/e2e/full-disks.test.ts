@@ -109,7 +109,7 @@ it('names the path if a first start finds the disk full', async () => {
   const flags = [`--data=${disk}/coordinator`, `--listen=127.0.0.1:${await freePort()}`]
   expect(await execute('keelson-coordinator', ['run', ...flags], {})).toMatchObject({
     code: 1,
-    stderr: expect.stringContaining(`${disk}/coordinator/store: the disk is full`),
+    stderr: expect.stringContaining(`${disk}/coordinator/store-location.json: the disk is full`),
   })
 })
 

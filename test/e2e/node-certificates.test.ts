@@ -154,9 +154,13 @@ async function backUp(name: string): Promise<void> {
 
 async function restore(name: string): Promise<void> {
   await coordinator.stop()
-  const args = ['restore', '--data', join(root, 'coordinator'), join(root, name)]
+  const args = ['restore', '--data', join(root, 'coordinator'), '--keep-tokens', join(root, name)]
   expect(await execute('keelson-coordinator', args, {})).toMatchObject({ code: 0 })
   await serve()
+
+  // These agents only connect. They never say hello, which would end the hold.
+  const { report } = await cluster.getDifferences()
+  await cluster.acceptDifferences({ reportId: report!.id, offNodes: report!.missingNodes })
 }
 
 async function rotate(pending: readonly string[] = []): Promise<void> {

@@ -35,7 +35,8 @@ it('schedules back up a volume and test its restore, and the cluster state can b
   await cluster.coordinator.stop()
   await rm(path('coordinator'), { recursive: true })
 
-  const restore = `restore --data ${path('coordinator')} --from ${path('nas')} --key-file ${path('nas.key')} latest`
+  const backup = `--from ${path('nas')} --key-file ${path('nas.key')} latest`
+  const restore = `restore --data ${path('coordinator')} --archive ${path('agent/archive')} ${backup}`
   expect(await cluster.run('keelson-coordinator', restore.split(' '))).toMatchObject({
     code: 0,
     stderr: '',

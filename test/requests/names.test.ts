@@ -325,7 +325,9 @@ describe('a shared network', () => {
     await call('CreateVirtualMachine', vm('mail', nic('/common')), 'lab')
 
     for (const hostnames of [['mail', 'mail.shop'], ['mail.lab']]) {
-      expect(itemSpecs('port')).toContainEqual(expect.objectContaining({ hostnames }))
+      expect(itemSpecs('port')).toContainEqual(
+        expect.objectContaining({ name: `${hostnames[0]}/eth0`, hostnames }),
+      )
     }
   })
 

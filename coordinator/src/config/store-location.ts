@@ -103,9 +103,16 @@ async function readLocation(directory: string): Promise<RecordedLocation | undef
   }
 }
 
-function writeLocation(directory: string, location: RecordedLocation): Promise<void> {
+async function writeLocation(directory: string, location: RecordedLocation): Promise<void> {
   const text = JSON.stringify({ ...location, etcd: absolute(location.etcd) })
-  return writeFileDurably(pathOf(directory), `${text}\n`)
+  try {
+    await writeFileDurably(pathOf(directory), `${text}\n`)
+  } catch (cause) {
+    if ((cause as NodeJS.ErrnoException).code !== 'ENOSPC') throw cause
+
+    const problem = `cannot write ${pathOf(directory)}: the disk is full`
+    throw new KeelsonError('RESOURCE_EXHAUSTED', problem, { cause })
+  }
 }
 
 /** A restore may run in another working directory. */

@@ -46,11 +46,27 @@ export function occupantsOf(state: StateView): readonly Occupant[] {
     const tenant = meta.tenant ?? tenantsOfCopies.get(volume.meta.uid)
     const owner = { name: meta.name, tenant, rules, storageClass }
     for (const { node, phase, pool } of volume.status.replicas.filter(isDiskful)) {
-      if (phase !== 'Deleting') occupants.push({ ...owner, kind: 'volume', node, pool })
+      if (phase === 'Deleting' || isStaging(state, volume, node, pool)) continue
+
+      occupants.push({ ...owner, kind: 'volume', node, pool })
     }
   }
 
   return occupants
+}
+
+/** The staging replica that each volume had last, as `node/pool`. */
+const stagingPlaces = new Map<string, string>()
+
+/** A staging replica is in the pool of the replica that it copies, until a move takes it away. */
+function isStaging(state: StateView, volume: Volume, node: string, pool: string): boolean {
+  const { meta, status } = state.volumes.get(volume.status.temporaryFor ?? '') ?? volume
+  const { migration, move, replicas } = status
+  const old = migration?.isStaged && replicas.find((replica) => replica.node === migration.node)
+  if (old) stagingPlaces.set(meta.uid, `${old.node}/${old.pool}`)
+
+  const isLeaving = migration?.isStaged === true || move?.fromNode === node
+  return isLeaving && stagingPlaces.get(meta.uid) === `${node}/${pool}`
 }
 
 function representedBy(state: StateView, volume: Volume): readonly [Volume, VolumeSpec] {

@@ -66,12 +66,12 @@ const ACCEPTED = 'Accepted: the nodes take orders again.\n'
 function nextStep({ aheadNodes, missingNodes, onHold }: DifferenceReport): string {
   if (!onHold && aheadNodes.length === 0) return 'No node is ahead of the cluster state.\n'
 
-  const off = missingNodes.map((node) => ` --off ${node}`).join('')
+  const off = missingNodes.map((node) => `--off ${node}`).join(' ')
   const lines = [
     aheadNodes.length > 0 && `Ahead of the cluster state: ${aheadNodes.join(', ')}.`,
     off && `No report yet, so the list takes them to be powered off: ${missingNodes.join(', ')}.`,
     'To lose nothing, restore from the archives of the nodes: keelson cluster restore --help',
-    `To continue from this state instead: keelson cluster differences accept${off}`,
+    `To continue from this state instead: keelson cluster differences accept ${off}`.trimEnd(),
   ]
 
   return `${lines.filter(Boolean).join('\n')}\n`

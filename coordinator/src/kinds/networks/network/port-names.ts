@@ -55,8 +55,9 @@ export function portNamer(
 
     const hostnames = [...(holders.get(local) === machine ? [local] : []), `${local}.${tenant}`]
 
-    // The metadata service finds the VM's user data by `name`, so it must be unique on the node.
-    return { name: `${flatName(machine)}/${nic}`, hostnames }
+    // `name` is part of the stored checksum of each network. The metadata service finds the VM's
+    // user data by it, and there it must be unique on the node.
+    return { name: `${network.spec.metadata ? flatName(machine) : hostnames[0]}/${nic}`, hostnames }
   }
 }
 
