@@ -109,6 +109,8 @@
       long/simulation-6,
       long/new-seeds,
       long/storage-simulation,
+      long/recovery-simulation,
+      long/no-log-simulation,
       long/mutants,
       long/status-simulation,
       long/operation-matrix,

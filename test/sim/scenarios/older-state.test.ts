@@ -151,6 +151,9 @@ it.each([2, 3])('does not reconnect a replaced primary of %d replicas', (replica
     const connections = kernelOf(scenario, replaced)?.peers.map(({ connection }) => connection)
     expect(connections).not.toContain('Connected')
     expect(statusOf(scenario).conditions.map(({ type }) => type)).toContain('DataForeign')
+
+    const refusal = await scenario.attempt('ResizeVolume', { name: 'v', sizeBytes: 2 ** 32 })
+    expect(refusal?.message).toContain('foreign data')
   }),
 )
 

@@ -21,6 +21,8 @@ const LONG_RUNS: readonly Step[] = [
   ...Array.from({ length: SIMULATION.batches }, (_, index) => simulationBatch(index)),
   longRun('new-seeds', `make sim FROM=commit SEEDS=${SIMULATION.seeds} JOBS=1`),
   longRun('storage-simulation', 'make sim MIX=storage SEEDS=200'),
+  longRun('recovery-simulation', 'make sim MIX=recovery SEEDS=300'),
+  longRun('no-log-simulation', 'make sim MIX=no-log SEEDS=200'),
   longRun('mutants', 'make sim-mutants'),
   {
     ...longRun('operation-matrix', 'env OPERATION_MATRIX=full vitest run'),

@@ -1,6 +1,9 @@
 /** Reads, adds and removes the conditions that mark a volume, often one for each of its nodes. */
 import { type Condition, setCondition, type Volume } from '@keelson/shared/model'
 
+/** The condition of a volume whose record no longer names its data. */
+export const DATA_FOREIGN = 'DataForeign'
+
 export function hasCondition({ status }: Volume, type: string): boolean {
   return status.conditions.some((condition) => condition.type === type)
 }

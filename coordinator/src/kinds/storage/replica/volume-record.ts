@@ -25,9 +25,10 @@ import {
 } from '../../../operations/index.ts'
 import { type Draft, type StateView, UNCONFIRMED_REPLICA } from '../../../state/index.ts'
 import { refuseStillDeleting, requireFound } from '../../common/lookup.ts'
+import { refuseVolume } from '../../common/refuse.ts'
 import { updateRecoveryOrder } from './all-outdated.ts'
 import { announceSafetyChanges } from './announce.ts'
-import { withoutConditions } from './conditions.ts'
+import { DATA_FOREIGN, hasCondition, withoutConditions } from './conditions.ts'
 import { applySafetyRule } from './safety-rule.ts'
 import { withStatus } from './status.ts'
 import { WRITABLE, whyNotWritable } from './write-waits.ts'
@@ -64,8 +65,8 @@ export function sourceSnapshotClaim(volume: Volume): Claim {
 }
 
 /**
- * Raises FAILED_PRECONDITION if the volume is being deleted, or a running operation conflicts with
- * the intended action. `problem` names that action in the message, such as "cannot be verified".
+ * Raises FAILED_PRECONDITION if the volume is being deleted or has no data, or a running operation
+ * conflicts with the intended action. `problem` names that action, such as "cannot be verified".
  */
 export function requireAvailable(
   state: StateView,
@@ -74,6 +75,12 @@ export function requireAvailable(
   problem: string,
 ): void {
   if (volume.meta.deletionRequestedAt !== undefined) refuseStillDeleting('volume', volume.meta.name)
+
+  // An operation on it would wait forever for the replica that its node reports as lost.
+  if (hasCondition(volume, DATA_FOREIGN)) {
+    const remedy = 'find its copies, and adopt one: keelson volume foreign list'
+    refuseVolume(volume, `${problem}: a restore has left its data as foreign data`, remedy)
+  }
 
   requireNoConflict(state, volumeSubject(volume), intent, problem)
 }

@@ -4,7 +4,7 @@ import { KeelsonError } from '@keelson/shared/errors'
 import type { CopyAge, ForeignCopy, ForeignVolume, FoundCopy, Volume } from '@keelson/shared/model'
 import type { StateView } from '../../../state/index.ts'
 import { refuseInvalid, refuseOccupied, refusePrecondition } from '../../common/refuse.ts'
-import { hasCondition } from '../replica/conditions.ts'
+import { DATA_FOREIGN, hasCondition } from '../replica/conditions.ts'
 
 /** On an adopted volume, the UID of the foreign volume. */
 export const ADOPTED_FROM_LABEL = 'keelson.io/adopted-from'
@@ -16,9 +16,6 @@ export interface LocatedCopy extends FoundCopy {
 }
 
 const AGE_ORDER: readonly CopyAge[] = ['Newest', 'Undecided', 'Older', 'Inconsistent']
-
-/** The condition of a volume whose record no longer names its data. */
-export const DATA_FOREIGN = 'DataForeign'
 
 /** Whether a restore has parted the record from its data, so that an adoption may fill it. */
 export function awaitsAdoption(volume: Volume): boolean {
