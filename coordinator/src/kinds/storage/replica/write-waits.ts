@@ -30,7 +30,10 @@ function whyWriterWaits(state: StateView, volume: Volume, replica: Replica): Obs
   const isGranted = findSoleCopy(volume, node)?.stage === 'Alone'
   const lacksQuorum = replication?.quorum === false && !isGranted
   const lacksData = replication !== undefined && inSyncWith(state, volume, replica).length === 0
-  const awaitsProof = stage === 'Waiting' || (isUnconfirmed && replication?.role !== 'Primary')
+
+  // DRBD 8.4 has no quorum. Its primary freezes, and gets no grant while it is unconfirmed.
+  const isStopped = replication?.role !== 'Primary' || replication.suspended.includes('fencing')
+  const awaitsProof = stage === 'Waiting' || (isUnconfirmed && isStopped)
   if (!awaitsProof && !lacksQuorum && !lacksData) return undefined
 
   const needsProof = awaitsProof || isUnconfirmed || lacksData

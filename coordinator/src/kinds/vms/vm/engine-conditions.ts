@@ -154,22 +154,22 @@ function diskUnavailableCondition(
 ): DerivedCondition | undefined {
   if (!status.engine || !READY_PHASES.has(phase)) return undefined
 
-  for (const { volume } of status.disks) {
-    const localReplica = state.volumes
-      .get(volume)
-      ?.status.replicas.find(({ node }) => node === status.node)
-
+  for (const { volume: name } of status.disks) {
+    const volume = state.volumes.get(name)
+    const localReplica = volume && findReplica(volume, status.node)
     const obstacle = localReplica && whyCannotWrite(localReplica)
-    if (obstacle === undefined) continue
+    if (!volume || obstacle === undefined) continue
 
-    const problem = `volume ${volume} is unavailable: ${obstacle}`
-    return { type: 'Ready', status: 'False', reason: DISK_UNAVAILABLE, message: problem }
+    const wait = whyNotWritable(state, volume)
+    const cause = wait ? `; ${wait.problem}; ${wait.remedy}` : ''
+    const message = `volume ${name} is unavailable: ${obstacle}${cause}`
+    return { type: 'Ready', status: 'False', reason: DISK_UNAVAILABLE, message }
   }
 
   return undefined
 }
 
-/** Whether a disk has stopped or resumed working since the VM's conditions were derived. */
+/** Whether a disk's outage, or its cause, has changed since the VM's conditions were derived. */
 export function hasStaleDiskCondition(state: StateView, name: string): boolean {
   if (hasStaleQuorumCondition(state, name)) return true
 
@@ -178,8 +178,8 @@ export function hasStaleDiskCondition(state: StateView, name: string): boolean {
   // NoQuorum takes precedence in the Ready condition, so an unavailable disk would not be shown.
   if (!vm || showsNoQuorum(vm)) return false
 
-  const isShown = vm.status.conditions.some(({ reason }) => reason === DISK_UNAVAILABLE)
-  return isShown !== (diskUnavailableCondition(state, vm, vm.status.phase) !== undefined)
+  const shown = vm.status.conditions.find(({ reason }) => reason === DISK_UNAVAILABLE)
+  return shown?.message !== diskUnavailableCondition(state, vm, vm.status.phase)?.message
 }
 
 /**
