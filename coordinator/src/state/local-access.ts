@@ -4,6 +4,7 @@
  */
 import { isDiskful, VOLUME_GROUP_LABEL, type Volume } from '@keelson/shared/model'
 import type { StateView } from './cluster-state.ts'
+import { dataReplicas } from './quorum.ts'
 import { createGrouping } from './selections.ts'
 
 /** Whether the class lets nodes without a replica attach. A volume without a class does not. */
@@ -25,10 +26,8 @@ export function volumesWithLocalAccess(state: StateView, names: readonly string[
 }
 
 /** The nodes with a data replica that is not being deleted, in sync or not. */
-export function replicaNodes({ status }: Volume): string[] {
-  return status.replicas
-    .filter((replica) => isDiskful(replica) && replica.phase !== 'Deleting')
-    .map(({ node }) => node)
+export function replicaNodes(volume: Volume): string[] {
+  return dataReplicas(volume).map(({ node }) => node)
 }
 
 /** The nodes of the replicas once the volume's running move has ended. */
