@@ -119,15 +119,19 @@ pictures: node_modules/.installed ## Retake the screenshots of the web console
 golden: node_modules/.installed ## Rewrite golden outputs; read the diff before you commit it
 	UPDATE_GOLDEN=1 vitest run
 
+# The young generation fits in the CPU's cache, and compiled code is kept from seed to seed.
+SIM_NODE := node --min-semi-space-size=16 --max-semi-space-size=16 --no-parallel-scavenge \
+	--retain-maps-for-n-gc=1000 --no-flush-bytecode
+
 sim: node_modules/.installed ## Simulate whole clusters [SEED=n] [SEEDS=count] [FROM=1] [JOBS=cpus] [MIX=overlapping|recovery|no-log|no-restores|safety|status|sequential] [FAULT_SECONDS=120]
-	node --max-semi-space-size=64 test/sim/main.ts $(if $(SEED),--seed $(SEED),--seeds $(SEEDS) --from $(or $(FROM),1)) \
+	$(SIM_NODE) test/sim/main.ts $(if $(SEED),--seed $(SEED),--seeds $(SEEDS) --from $(or $(FROM),1)) \
 		--mix $(or $(MIX),overlapping) --fault-seconds $(or $(FAULT_SECONDS),120) --jobs $(or $(JOBS),0)
 
 model: node_modules/.installed ## Check the replica safety rule with the Spin model checker [PARTITIONS=2]
 	vitest run --reporter=verbose test/model
 
 sim-mutants: node_modules/.installed ## Plant safety bugs that the simulation must find [SEEDS=count] [ONLY=pattern]
-	node --max-semi-space-size=64 test/sim/mutants/main.ts --seeds $(SEEDS) --only "$(ONLY)"
+	$(SIM_NODE) test/sim/mutants/main.ts --seeds $(SEEDS) --only "$(ONLY)"
 
 operation-matrix: node_modules/.installed ## Lose each node at every step of every operation
 	OPERATION_MATRIX=full vitest run coordinator/src/kinds/cluster/operation/node-loss.test.ts

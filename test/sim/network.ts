@@ -127,6 +127,9 @@ export function createNetwork(options: NetworkOptions): Network {
 function copyOf<T>(value: T): T {
   if (typeof value !== 'object' || value === null) return value
   if (Array.isArray(value)) return value.map(copyOf) as T
+
+  // `structuredClone` would copy the whole pool from which a small Buffer is cut.
+  if (value instanceof Uint8Array) return new Uint8Array(value) as T
   if (Object.getPrototypeOf(value) !== Object.prototype) return structuredClone(value)
 
   const copy = { ...value }

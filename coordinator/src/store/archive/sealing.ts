@@ -1,5 +1,12 @@
 /** Encrypts and authenticates the frames of the log with AES-256-GCM, and opens them again. */
-import { createCipheriv, createDecipheriv, createHmac, randomBytes } from 'node:crypto'
+import {
+  createCipheriv,
+  createDecipheriv,
+  createHmac,
+  createSecretKey,
+  type KeyObject,
+  randomBytes,
+} from 'node:crypto'
 import { encodeFrame, type Frame, type FrameHeader, type LogMark } from '@keelson/shared/archive'
 import type { Position } from '@keelson/shared/model'
 import type { Clock } from '@keelson/shared/runtime'
@@ -93,7 +100,15 @@ export function keyIdOf({ secret }: ArchiveKey): string {
   return createHmac('sha256', secret).update('id').digest('hex').slice(0, 16)
 }
 
+/** Deriving a key costs more than sealing a frame, and a term's frames follow each other. */
+const lastTermKeys = new WeakMap<ArchiveKey, { term: string; termKey: KeyObject }>()
+
 /** Random nonces are safe for 2^32 frames per key, so each term has its own. */
-function termKeyOf({ secret }: ArchiveKey, { term }: Position): Buffer {
-  return createHmac('sha256', secret).update(`term/${term}`).digest()
+function termKeyOf(key: ArchiveKey, { term }: Position): KeyObject {
+  const last = lastTermKeys.get(key)
+  if (last?.term === term) return last.termKey
+
+  const termKey = createSecretKey(createHmac('sha256', key.secret).update(`term/${term}`).digest())
+  lastTermKeys.set(key, { term, termKey })
+  return termKey
 }

@@ -138,23 +138,24 @@ function findView(fabric: Fabric, kernel: FakeKernel, uid: string) {
   return member && toKernelResource(fabric, group, member)
 }
 
-/** The last computed hash for each desired replication object. */
-const fingerprints = new WeakMap<object, { readonly inputs: object; readonly hash: string }>()
+/** The last computed hash for each resource of a node, by UID. */
+const fingerprints = new WeakMap<FakeKernel, Map<string, { inputs: object; hash: string }>>()
 
 /** Cached, because simulations constantly hash the same configuration. */
 function fingerprintOf(
   { profile }: Fabric,
-  { node: hostName }: FakeKernel,
+  kernel: FakeKernel,
   config: ResourceConfig,
   twoPrimaries: boolean,
 ): string {
-  const inputs = [hostName, twoPrimaries, config]
-  const cached = fingerprints.get(config.replication)
+  const known = fingerprints.get(kernel) ?? new Map()
+  const inputs = [profile, twoPrimaries, config]
+  const cached = known.get(config.uid)
   if (cached && sameData(cached.inputs, inputs)) return cached.hash
 
-  const text = renderResource(config, { profile, hostName, twoPrimaries })
+  const text = renderResource(config, { profile, hostName: kernel.node, twoPrimaries })
   const hash = hashResourceConfig(text, profile)
-  fingerprints.set(config.replication, { inputs, hash })
+  fingerprints.set(kernel, known.set(config.uid, { inputs, hash }))
   return hash
 }
 
