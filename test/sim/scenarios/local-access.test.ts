@@ -2,9 +2,11 @@
 import { updateVirtualMachineCommand } from '@keelson/coordinator/kinds'
 import { VOLUME_GROUP_LABEL } from '@keelson/shared/model'
 import { describe, expect, it } from 'vitest'
+import { isAtRest } from '../../../coordinator/src/kinds/common/vm-holds.ts'
 import { localAccessFindings } from '../../../coordinator/src/telemetry/findings/local-access.ts'
 import { ACTOR } from '../admin.ts'
 import { REMOTE_CLASS } from '../local-access.ts'
+import { checkFailover } from '../overlapping/liveness.ts'
 import { runScenario, type Scenario } from '../scenario.ts'
 import {
   ATTACH,
@@ -278,3 +280,41 @@ it.each([8, 9] as const)('follows the move of its only replica of a disk on DRBD
     expectTogether(scenario)
   }),
 )
+
+it('brings together the unreplicated disks of a VM whose drain has ended halfway', () =>
+  runScenario({}, async (scenario) => {
+    const { run, state, until } = scenario
+    const fromNode = await scenario.createVm('web', 1, [], TWO_DISKS)
+    await run('ShutDownCluster', { force: true })
+    await until(() => isAtRest(state(), state().virtualMachines.get('web')!))
+
+    await run('DrainNode', { node: fromNode, concurrency: 0 })
+    await until(() => statusOf(scenario, 'web-data').move)
+    await run('CancelOperation', { name: statusOf(scenario, 'web-data').move!.operation })
+    await run('RestoreNode', { node: fromNode })
+    await untilIdle(scenario)
+    expect(disksOf(scenario, 'web-data')).not.toEqual(disksOf(scenario, 'web-root'))
+
+    await run('StartCluster', { connectedNodes: state().nodes.sortedIds(), withoutNodes: [] })
+    await expectRepaired(scenario)
+    expectTogether(scenario)
+  }))
+
+it('names the node that a VM waits for after a failover to a replica that has yet to sync', () =>
+  runScenario({ drbd: 8 }, async (scenario) => {
+    const { faults, run, state, until, wait } = scenario
+    const home = await scenario.createVm('web', 2)
+    const [fromNode = '', toNode = ''] = nodesOf(scenario, 'web-root').filter((one) => one !== home)
+
+    faults.cutLink(home, toNode)
+    await run('MoveReplica', { volume: 'web-root', fromNode, toNode, toPool: '' })
+    await wait(5_000)
+    faults.powerOff(home)
+    await until(() => state().nodes.get(home)?.status.phase === 'Offline')
+    await run('ConfirmNodeOff', { node: home, why: 'test' })
+    await wait(30_000)
+
+    expect(state().virtualMachines.get('web')?.status.node).toBe(toNode)
+    expect(checkFailover(scenario, home)).toEqual([])
+    await expectRepaired(scenario)
+  }))

@@ -1,6 +1,6 @@
 /**
  * Moves replicas until the volumes that are used together have nodes in common. With local access,
- * a VM or pod can run and fail over only on such nodes.
+ * or without replication, a VM or pod can run and fail over only on such nodes.
  */
 import { KeelsonError } from '@keelson/shared/errors'
 import { type VirtualMachine, VOLUME_GROUP_LABEL, type Volume } from '@keelson/shared/model'
@@ -16,6 +16,7 @@ import {
   type StateView,
 } from '../../../state/index.ts'
 import { isOnline, isShutDown } from '../../common/lookup.ts'
+import { canReachVolume, findUnreachableDisk, findVmHold } from '../../common/vm-holds.ts'
 import { replicationSettings } from '../replication/settings.ts'
 import { expendableNodes, type PlannedMove, planFirstMove } from './follow.ts'
 import { moveReplica } from './move-start.ts'
@@ -31,14 +32,14 @@ export function volumesToGather(state: StateView): readonly string[] {
     .map(({ meta }) => meta.name)
 }
 
-/** The volumes with local access that belong to a group, or to a VM that is not settled. */
+/** The volumes that belong to a group, or to a VM that is not settled. */
 export function volumesToCheck(state: StateView): readonly Volume[] {
   const disks = [...state.virtualMachines.values()]
     .filter((vm) => !isSettled(state, vm))
     .flatMap(({ status }) => status.disks.flatMap(({ volume }) => state.volumes.get(volume) ?? []))
 
   return [...new Set([...disks, ...groupedVolumes(state.volumes)])].filter(
-    (volume) => volume.meta.deletionRequestedAt === undefined && hasLocalAccess(state, volume),
+    (volume) => volume.meta.deletionRequestedAt === undefined,
   )
 }
 
@@ -69,7 +70,7 @@ const groupedVolumes = createSelection(({ meta }: Volume) => VOLUME_GROUP_LABEL 
 
 /** Whether `gather` would try to move a replica of the volume. */
 export function needsGathering(state: StateView, volume: Volume): boolean {
-  if (volume.status.move || !hasLocalAccess(state, volume) || isShutDown(state)) return false
+  if (volume.status.move || isShutDown(state)) return false
   if (nodeAwaiting(state, volume) !== undefined) return true
   if (!isScattered(state, volume) || !replicationSettings(state).heal) return false
 
@@ -78,8 +79,14 @@ export function needsGathering(state: StateView, volume: Volume): boolean {
   return !(
     volumes.some((one) => one.status.move || one.status.migration || nodeAwaiting(state, one)) ||
     vmsOf(state, volume).some(({ status }) => status.targetNode !== '') ||
-    state.runningOperations().some(({ kind }) => /^(Rebalance|NodeDrain|PoolDrain)$/.test(kind))
+    isRearranging(state)
   )
+}
+
+function isRearranging(state: StateView): boolean {
+  return state
+    .runningOperations()
+    .some(({ kind }) => /^(Rebalance|NodeDrain|PoolDrain)$/.test(kind))
 }
 
 /** Whether the volume and its companions have too few common nodes for a failover. */
@@ -159,9 +166,12 @@ function lastMovedOf(state: StateView, volumes: readonly Volume[]): Volume | und
 
 /** The node of a VM that cannot use the volume there, and cannot go to its replicas instead. */
 function nodeAwaiting(state: StateView, volume: Volume): string | undefined {
-  const isWaiting = ({ spec, status: { node, phase } }: VirtualMachine): boolean => {
+  const isWaiting = (vm: VirtualMachine): boolean => {
+    const { spec, status } = vm
+    const { node, phase } = status
     if (!isOnline(state, node) || replicaNodes(volume).includes(node)) return false
-    if (isDisklessWriter(volume, node)) return false
+    if (isHeldBetweenDisks(state, vm, volume)) return !isRearranging(state)
+    if (!hasLocalAccess(state, volume) || isDisklessWriter(volume, node)) return false
     if (phase === 'Running' || spec.rules.pinned || spec.evictionPolicy === 'Block') return true
 
     const common = commonNodes([volume, ...companionsOf(state, volume)])
@@ -172,6 +182,15 @@ function nodeAwaiting(state: StateView, volume: Volume): string | undefined {
   }
 
   return vmsOf(state, volume).find(isWaiting)?.status.node
+}
+
+/** A drain that ends halfway can leave a stopped VM without any node that reaches all its disks. */
+function isHeldBetweenDisks(state: StateView, vm: VirtualMachine, volume: Volume): boolean {
+  return (
+    !canReachVolume(state, vm, volume, vm.status.node) &&
+    findVmHold(state, vm)?.kind === 'DisksElsewhere' &&
+    replicaNodes(volume).every((node) => findUnreachableDisk(state, vm, node))
+  )
 }
 
 function vmsOf(state: StateView, { meta }: Volume): readonly VirtualMachine[] {

@@ -14,6 +14,7 @@ import {
   dualPrimaryCopies,
   heldSource,
   isDisklessWriter,
+  replicaNodes,
   replicationAddressProblem,
   replicationProfileOf,
   type StateView,
@@ -96,7 +97,7 @@ function requireLocalData(
   const isComplete = /^(UpToDate|Consistent|Outdated)$/.test(replication?.disk ?? '')
   if (!isComplete) {
     const problem = `its replica there is ${phase}${message ? `, ${message}` : ''}`
-    refuseVolume(volume, `cannot be used on ${node}: ${problem}`)
+    refuseVolume(volume, `cannot be used on ${node}: ${problem}`, ...remedyForNoData(state, volume))
   }
 
   // Nobody has to give up a write that an online replica has.
@@ -112,6 +113,17 @@ function requireLocalData(
     `the data of volume "${volume.meta.name}" on ${node} may be outdated`,
     { reason: 'breaks-redundancy', details: [problem, remedy] },
   )
+}
+
+/** What ends the wait of an incomplete replica, if no online replica could resync it. */
+function remedyForNoData(state: StateView, volume: Volume): readonly string[] {
+  if (replicasWithAllWrites(state, volume).length > 0) return []
+
+  const obstacle = whyNoneCurrent(state, volume)
+  if (obstacle) return [obstacle.problem, obstacle.remedy]
+
+  const offline = replicaNodes(volume).filter((node) => !isOnline(state, node))
+  return offline.length > 0 ? [`bring ${offline.join(' or ')} back`] : []
 }
 
 /** A diskless writer borrows quorum from any peer, so it cannot keep each write on two disks. */
