@@ -43,8 +43,8 @@ export function requiredCopies(state: StateView, volume: Volume, node: string): 
 }
 
 /** So many disks that they include one of any that another node may have written to. */
-export function dualPrimaryCopies(volume: Volume): number {
-  const diskCount = dataReplicas(volume).length
+export function dualPrimaryCopies(volume: Volume, addedReplicas: number = 0): number {
+  const diskCount = dataReplicas(volume).length + addedReplicas
   const retiredCount = volume.status.retiredNodes?.length ?? 0
   return Math.max(wantedCopies(volume), diskCount + retiredCount - recordedCopies(volume) + 1)
 }

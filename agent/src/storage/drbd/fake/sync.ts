@@ -273,8 +273,10 @@ function updateThirdReplicaBitmaps(
         staleBitmap.blocks.clear()
 
         // Except for writes in flight, which may still reach only one of the two.
-        for (const { offset, sent } of group.writes) {
-          if (sent) staleBitmap.blocks.add(offset)
+        for (const { offset, primary, sent } of group.writes) {
+          const inReach = [primary, ...connectedTo(group, primary)]
+          const isInFlight = sent && [source, target, third].some((end) => inReach.includes(end))
+          if (isInFlight) staleBitmap.blocks.add(offset)
         }
       }
     } else {

@@ -76,8 +76,10 @@ export function seesUpToDate(replica: Replica, node: string): boolean {
  * replica is the source of a resync to that peer, or is in sync with it.
  */
 export function hasComparedWith(replica: Replica, node: string): boolean {
-  const isSource = /^(SyncSource|PausedSyncS)$/.test(linkTo(replica, node)?.replication ?? '')
-  return isSource || seesUpToDate(replica, node)
+  // The direction is decided before the bitmaps are exchanged. A frozen write blocks that exchange,
+  // so a writer that needs this proof to continue would never get further.
+  const replication = linkTo(replica, node)?.replication ?? ''
+  return /^(WFBitMapS|SyncSource|PausedSyncS)$/.test(replication) || seesUpToDate(replica, node)
 }
 
 /** The replica's view of its peer on `node`; undefined without a working replication link. */

@@ -3,10 +3,20 @@
 import { KeelsonError } from '@keelson/shared/errors'
 import type { Replica, Volume } from '@keelson/shared/model'
 import { OUT_OF_SYNC } from '@keelson/shared/model'
-import { dataReplicas, isLimitedToTwoNodes, type StateView } from '../../../state/index.ts'
+import {
+  dataReplicas,
+  dualPrimaryCopies,
+  isLimitedToTwoNodes,
+  type StateView,
+} from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
 import { isConnected } from './connections.ts'
-import { hasUsableData, nodesNewerThan, replicasWithAllWrites } from './current-replicas.ts'
+import {
+  hasUsableData,
+  inSyncWith,
+  nodesNewerThan,
+  replicasWithAllWrites,
+} from './current-replicas.ts'
 import { findSoleCopy } from './sole-copies.ts'
 import { findReplica } from './status.ts'
 import { activeWriters } from './writers.ts'
@@ -68,7 +78,7 @@ export function whyNotCurrent(
 
 /** Raises FAILED_PRECONDITION, reason `breaks-redundancy`, if a new replica has no source. */
 export function requireCurrentReplica(state: StateView, volume: Volume): void {
-  const obstacle = whyNoneCurrent(state, volume) ?? whyPeerMustStay(state, volume)
+  const obstacle = whyNoneCurrent(state, volume) ?? whyMembersMustStay(state, volume)
   if (!obstacle) return
 
   throw new KeelsonError(
@@ -78,11 +88,19 @@ export function requireCurrentReplica(state: StateView, volume: Volume): void {
   )
 }
 
-/** A new peer lifts the freeze of DRBD 8.4, so its writer must be able to get a grant first. */
-function whyPeerMustStay(state: StateView, volume: Volume): Obstacle | undefined {
+/** A writer can get no grant during a live migration, or before it is proven current. */
+function whyMembersMustStay(state: StateView, volume: Volume): Obstacle | undefined {
   const unconfirmed = activeWriters(volume).find(({ isUnconfirmed }) => isUnconfirmed)
   const isDualPrimary = (volume.status.attachments?.length ?? 0) > 1
-  if (!isLimitedToTwoNodes(state, volume) || (!unconfirmed && !isDualPrimary)) return undefined
+  if (!unconfirmed && !isDualPrimary) return undefined
+
+  // A new peer lifts the freeze of DRBD 8.4. On DRBD 9 it can raise the number of disks that a
+  // write needs, and its own resync does not begin while a write is frozen.
+  const hasSpareDisk = activeWriters(volume).some(({ node }) => {
+    const writer = findReplica(volume, node)
+    return writer && inSyncWith(state, volume, writer).length >= dualPrimaryCopies(volume, 1)
+  })
+  if (hasSpareDisk && !isLimitedToTwoNodes(state, volume)) return undefined
 
   return { problem: 'it is not known yet which node writes to it', remedy: 'try again shortly' }
 }

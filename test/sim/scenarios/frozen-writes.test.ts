@@ -1,0 +1,50 @@
+/** A frozen write keeps every resync from starting, so nothing that thaws it may need a resync. */
+import { expect, it } from 'vitest'
+import { findDevice } from '../devices.ts'
+import { runScenario, type Scenario } from '../scenario.ts'
+import { ATTACH, expectRepaired, kernelOf, nodesOf, statusOf, untilWritten } from './steps.ts'
+
+/** Attaches three replicas on two nodes, as a live migration does. Only the first one writes. */
+async function shareVolume(scenario: Scenario): Promise<string[]> {
+  await scenario.createVolume('v', { replicas: 3 })
+
+  const nodes = nodesOf(scenario)
+  const [source = '', target = ''] = nodes
+  await scenario.run('AttachVolume', { ...ATTACH, node: source })
+  await untilWritten(scenario)
+  await scenario.run('AttachVolume', { ...ATTACH, node: target, sharedMs: 600_000 })
+  await scenario.until(() => kernelOf(scenario, target)?.role === 'Primary')
+  return nodes
+}
+
+it('resumes the source of a migration that has ended while its peers rebooted', () =>
+  runScenario({}, async (scenario) => {
+    const { faults, host, world } = scenario
+    const [source = '', target = '', third = ''] = await shareVolume(scenario)
+    void world.journal.write(findDevice(host(source), 'v')!)
+
+    const reconnect = faults.cutReplication(source)
+    for (const peer of [target, third]) faults.powerOff(peer)()
+    await scenario.wait(3_000)
+    await scenario.run('DetachVolume', { volume: 'v', node: target })
+    await scenario.wait(3_000)
+    expect(statusOf(scenario).writers).toMatchObject([{ node: source, isUnconfirmed: true }])
+
+    reconnect()
+
+    expect(await untilWritten(scenario)).toBeLessThan(15_000)
+    await expectRepaired(scenario)
+  }))
+
+it('adds no replica that would freeze the source of a migration', () =>
+  runScenario({ nodes: 4 }, async (scenario) => {
+    const [, target = '', , node = ''] = await shareVolume(scenario)
+    scenario.faults.cutReplication(target)
+    await scenario.wait(3_000)
+
+    const refusal = await scenario.attempt('AddReplica', { volume: 'v', node, pool: '' })
+
+    expect(refusal?.message).toContain('try again shortly')
+    await scenario.wait(3_000)
+    await untilWritten(scenario)
+  }))
