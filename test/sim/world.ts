@@ -77,6 +77,8 @@ export interface WorldOptions {
   readonly hasAllDrivers?: boolean
   /** Whether pools can snapshot a volume that is in use. Default: on half of the nodes. */
   readonly supportsReflink?: boolean
+  /** How fast DRBD resyncs. Default: 1 GiB/s. */
+  readonly syncBytesPerSecond?: number
 }
 
 const START_MS = Date.UTC(2030, 0, 1)
@@ -105,7 +107,12 @@ export function createWorld(seed: number, options: WorldOptions = {}): World {
   // Some clusters have only what comes with Linux: two replicas, and no majorities.
   const drbd = options.drbd ?? (rng.next() < 0.25 ? 8 : 9)
   const moduleVersion = drbd === 8 ? '8.4.11' : '9.2.19'
-  const replication = createFakeReplicationNetwork({ clock, rng, moduleVersion })
+  const replication = createFakeReplicationNetwork({
+    syncBytesPerSecond: options.syncBytesPerSecond,
+    clock,
+    rng,
+    moduleVersion,
+  })
 
   const storeFault = () =>
     rng.next() < world.storeFaults

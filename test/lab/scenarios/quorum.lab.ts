@@ -69,25 +69,42 @@ describe('three replicas', () => {
     await cluster.untilVolume('data', isEqual)
   })
 
-  it('resync the second peer to return, if both were lost at the first write', async () => {
-    await keelson('volume create gap --size 16MiB --replicas 3 --pool fast')
-    await cluster.untilVolume('gap', isEqual)
-    await keelson('volume attach gap --node n1')
+  const block = 'dd if=/dev/urandom of=/run/keelson/volumes/gap bs=4k count=1 oflag=direct'
 
-    // DRBD finds the loss in the ping before a new data generation, and drops that generation.
-    const block = 'dd if=/dev/urandom of=/run/keelson/volumes/gap bs=4k count=1 oflag=direct'
+  /** DRBD finds the loss in the ping before a new data generation, and drops that generation. */
+  async function loseBothPeersAtFirstWrite(meanwhile: (writing: Promise<string>) => unknown) {
     lab.cut('n1', 'n2')
     lab.cut('n1', 'n3')
     const writing = host('n1').ok(block)
     await host('n1').waitFor('drbdsetup show gap | grep -qE "quorum\\s+3;"')
 
     lab.heal('n1', 'n2')
+    await meanwhile(writing)
     await writing
     await host('n1').ok(`${block} seek=1`)
+
     lab.heal('n1', 'n3')
     await cluster.untilVolume('gap', isRedundant)
     await storage.expectEqualBytes('gap')
     await keelson('volume detach gap')
+  }
+
+  it('resync the second peer to return, if both were lost at the first write', async () => {
+    await keelson('volume create gap --size 16MiB --replicas 3 --pool fast')
+    await cluster.untilVolume('gap', isEqual)
+    await keelson('volume attach gap --node n1')
+    await loseBothPeersAtFirstWrite((writing) => writing)
+  })
+
+  it('do so as well if the agent of the writer is down', async () => {
+    await keelson('volume attach gap --node n1')
+    await cluster.stopAgent('n1', 'KILL')
+
+    await loseBothPeersAtFirstWrite(async (writing) => {
+      await host('n1').waitFor('drbdsetup status gap | grep -q peer-disk:UpToDate')
+      expect(await Promise.race([writing, delay(3_000, 'frozen')])).toBe('frozen')
+      await cluster.startAgent('n1')
+    })
     await keelson('volume delete gap')
   })
 

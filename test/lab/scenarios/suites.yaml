@@ -11,7 +11,7 @@
   suites: [drbd, replicated, faults, new-volumes, suspend, unsent-writes, pods, adopt]
   real: DRBD 8.4, LVM, ZFS, kubelet
   versions: [lab/linux, drbd8, lab/lvm2, lab/zfsutils-linux]
-  leavesOut: Resync on fast links; a cancelled move, whose test in `replicated` fails on DRBD 8.4
+  leavesOut: Resync on fast links
 
 - integration: Quorum, failover
   suites:

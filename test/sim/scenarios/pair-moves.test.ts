@@ -1,5 +1,7 @@
 /** DRBD 8.4 connects two nodes, so a move retires its source first. Undoing it takes that back. */
+
 import { describe, expect, it } from 'vitest'
+import { readMetadata } from '../../../agent/src/storage/drbd/fake/metadata.ts'
 import { volumesOn } from '../devices.ts'
 import { checkRepaired } from '../overlapping/liveness.ts'
 import { runScenario, type Scenario } from '../scenario.ts'
@@ -166,8 +168,9 @@ it("does not discard the source replica's data when a move is cancelled after a 
     const { content } = volumesOn(host(source))[0]!
 
     await attempt('CancelOperation', { name: statusOf(scenario).move!.operation })
-    await wait(10_000)
-    expect(statusOf(scenario).discardingNode).toBeUndefined()
+    await wait(120_000)
+    expect(readMetadata(volumesOn(host(source))[0]!)?.state).not.toBe('Inconsistent')
+
     expect([...volumesOn(host(source))[0]!.content]).toEqual(expect.arrayContaining([...content]))
 
     repair()

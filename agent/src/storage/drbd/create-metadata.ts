@@ -1,6 +1,6 @@
 /**
- * Creates, moves and checks DRBD metadata. It is never recreated for a replica that has had data:
- * without its history, DRBD could mistake old data for new or new for old.
+ * Creates, moves and checks DRBD metadata. It is recreated only for a replica without data, or one
+ * whose data is given up: without its history, DRBD could mistake old data for new or new for old.
  */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { DrbdContext, ResourceContext } from './context.ts'
@@ -44,17 +44,19 @@ export async function makeMetadata(resource: ResourceContext): Promise<void> {
   await resource.remember({ hasMetadata: true, ...fields })
 }
 
-/** Recreates the metadata of a detached DRBD 9 replica that has never been up to date. */
+/** Recreates the metadata of a detached replica, so that it needs a full resync. */
 export async function resetMetadata(resource: ResourceContext): Promise<void> {
   const { context, config, signal } = resource
   const disk = config.disk as string
-  const deviceArgs = [String(config.minor), FORMATS.Full, disk, 'internal']
+  const { kind } = context.profile
+  const deviceArgs = [String(config.minor), FORMATS[kind], disk, 'internal']
 
   // Mark the replica as empty before `create-md` clears the bitmap. A crash could otherwise leave
-  // the old UUID with a cleared bitmap, and the next resync would skip blocks. `set-gi` needs a
+  // the old UUID with a cleared bitmap, and the next resync would skip blocks. DRBD 9 needs a
   // peer's node ID, but any peer will do: the current UUID is the same for all.
   const peerId = String(config.replication.peers[0]!.nodeId)
-  const args = ['--node-id', peerId, ...deviceArgs, 'set-gi', JUST_CREATED_UUID]
+  const peerArgs = kind === 'Full' ? ['--node-id', peerId] : []
+  const args = [...peerArgs, ...deviceArgs, 'set-gi', JUST_CREATED_UUID]
   if ((await context.tools.meta(args, { signal })) === undefined) {
     throw new KeelsonError('FAILED_PRECONDITION', `cannot reset the DRBD metadata on ${disk}`)
   }

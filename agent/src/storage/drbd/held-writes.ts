@@ -7,6 +7,7 @@
  */
 
 import { isLinked } from '@keelson/shared/model'
+import type { ResourceConfig } from './driver.ts'
 import type { KernelPeer } from './kernel/index.ts'
 import type { RoleInput } from './plan-role.ts'
 import { copiesOf, hasEnoughDisks, type QuorumSetting, quorumSettingOf } from './quorum-setting.ts'
@@ -14,8 +15,39 @@ import { copiesOf, hasEnoughDisks, type QuorumSetting, quorumSettingOf } from '.
 /** The quorum setting that the kernel should have now. */
 export function quorumSettingNow(input: RoleInput): QuorumSetting {
   return holdsWrites(input)
-    ? dataReplicaCount(input)
+    ? dataReplicaCount(input.config)
     : quorumSettingOf(input.config.replication, input.profile)
+}
+
+/**
+ * DRBD's `disconnected` handler, which holds the writes even if the agent is down or slow. The lost
+ * peer cannot reconnect before it has run. Undefined if the writer needs all of its peers anyway.
+ */
+export function holdWritesHandler(config: ResourceConfig): string | undefined {
+  if (!needsHandler(config)) return undefined
+
+  const count = dataReplicaCount(config)
+  const flags = `--quorum=${count} --quorum-minimum-redundancy=${count}`
+
+  // A deliberate disconnect is the agent's, and holds a lock that the last command needs.
+  return [
+    '[ $DRBD_CSTATE = Disconnecting ]',
+    "! drbdsetup status $DRBD_RESOURCE | grep -qz 'role:Primary.*quorum:no'",
+    `timeout 2 drbdsetup resource-options $DRBD_RESOURCE ${flags}`,
+  ].join(' || ')
+}
+
+/** Whether the kernel requires more disks than `setting`, as it does after the handler has run. */
+export function hasStrayQuorumSetting(
+  { config, kernel }: RoleInput,
+  setting: QuorumSetting,
+): boolean {
+  if (kernel?.device?.quorum !== false || setting === 'majority') return false
+  return needsHandler(config) && hasEnoughDisks(kernel, setting)
+}
+
+function needsHandler(config: ResourceConfig): boolean {
+  return config.disk !== undefined && dataReplicaCount(config) > 2
 }
 
 /** A peer whose reconnect makes DRBD begin the generation, once enough disks are back. */
@@ -40,13 +72,13 @@ export function mayResumeWithoutPeer(input: RoleInput): boolean {
   if (kernel.peers.some(({ role }) => role === 'Primary')) return false
 
   const copies = copiesOf(quorumSettingOf(config.replication, profile))
-  return copies > 0 && copies < dataReplicaCount(input)
+  return copies > 0 && copies < dataReplicaCount(config)
 }
 
 function holdsWrites(input: RoleInput): boolean {
   return mayResumeWithoutPeer(input) && !input.record?.isGenerationRequested
 }
 
-function dataReplicaCount({ config }: RoleInput): number {
+function dataReplicaCount(config: ResourceConfig): number {
   return 1 + config.replication.peers.filter(({ role }) => role === 'Diskful').length
 }

@@ -8,7 +8,8 @@ import { sleep } from '@keelson/shared/runtime'
 import { configureResource } from './configure.ts'
 import type { ResourceContext } from './context.ts'
 import type { KernelPeer } from './kernel/index.ts'
-import { isVerifying, peersToPauseOrResume, peersToVerify } from './plan.ts'
+import { peersToPauseOrResume } from './paused-peers.ts'
+import { isVerifying, peersToVerify } from './plan.ts'
 import { findResend } from './skipped-writes.ts'
 
 const VOLUME_NUMBER = '0'
@@ -17,31 +18,34 @@ const PLAIN_RESYNC_MS = 500
 /** DRBD's lowest rate, because a resync without discards allocates space in a thin pool. */
 const SLOWEST_RESYNC = ['--c-max-rate=250k', '--resync-rate=250k']
 
-/** Pauses or resumes resync with every peer. */
-export async function setSyncPaused(resource: ResourceContext, paused: boolean): Promise<void> {
+/** Pauses or resumes resync with the peers that need it. */
+export async function setSyncPaused(
+  resource: ResourceContext,
+  action: 'pause' | 'resume',
+): Promise<void> {
   const { config, context, kernel } = resource
   const source = kernel()?.peers.find(({ replication }) => replication === 'SyncTarget')
   const isDrbd9 = context.profile.kind === 'Full'
 
   // The target of a thin resync collects discards, and blocks writes to their range. If it paused
   // without submitting them, those writes would wait for the resume.
-  const mustSubmitDiscards = paused && source && config.discardsZeros && isDrbd9
+  const mustSubmitDiscards = action === 'pause' && source && config.discardsZeros && isDrbd9
 
   try {
     if (mustSubmitDiscards) await submitDiscards(resource, source)
 
     // Pause the source last, or DRBD would switch to another peer that is not paused yet.
     const isSource = (peer: KernelPeer): number => Number(peer.nodeId === source?.nodeId)
-    const peers = peersToPauseOrResume(kernel(), paused)
+    const peers = peersToPauseOrResume(config, kernel(), action)
     for (const peer of peers.toSorted((a, b) => isSource(a) - isSource(b))) {
-      await runForPeer(resource, paused ? 'pause-sync' : 'resume-sync', peer)
+      await runForPeer(resource, `${action}-sync`, peer)
     }
   } finally {
     // Restores the options that `submitDiscards` has changed.
     if (mustSubmitDiscards) await configureResource(resource)
   }
 
-  await resource.settle((state) => peersToPauseOrResume(state, paused).length === 0)
+  await resource.settle((state) => peersToPauseOrResume(config, state, action).length === 0)
 }
 
 /**

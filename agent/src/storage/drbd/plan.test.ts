@@ -583,3 +583,37 @@ describe('a frozen primary with two peers', () => {
     expect(stepOf(`Primary UpToDate; ${SOURCE}; ${SOURCE}`, true, { quorum: 3 })).toBe('setQuorum')
   })
 })
+
+describe('a replica whose data DRBD 8.4 refuses', () => {
+  const step = (state: string, wanted: Wanted, discardOffers: number) =>
+    planResourceStep(
+      situation(
+        state,
+        { discardChanges: true, ...wanted },
+        { profile: profileOf('8.4.11', '9.22.0'), record: { ...RECORD, discardOffers } },
+      ),
+    )?.step
+
+  it.each<[string, Wanted, number, string]>([
+    ['Secondary UpToDate; StandAlone', { mayReset: true }, 2, 'resetUnrelated'],
+    ['Secondary UpToDate', { mayReset: true }, 2, 'resetUnrelated'],
+    ['Secondary UpToDate; StandAlone', { mayReset: true }, 1, 'discard'],
+    ['Secondary UpToDate; Connecting', { mayReset: true }, 2, 'discard'],
+    ['Secondary UpToDate; StandAlone', {}, 9, 'discard'],
+  ])(
+    'in the state "%s" with %j after %d offers, gets the step %s',
+    (state, wanted, offers, next) => {
+      expect(step(state, wanted, offers)).toBe(next)
+    },
+  )
+})
+
+it('restores the quorum setting of a node that lacks quorum beside enough disks', () => {
+  const wanted = { copies: 2, peers: TWO_PEERS }
+  const input = situation(HEALTHY, wanted, { record: { ...RECORD, quorum: 2 } })
+  const device = { ...input.kernel!.device!, quorum: false }
+  const step = (state: string) => planResourceStep({ ...input, kernel: kernel(state, { device }) })
+
+  expect(step(`${HEALTHY}; Connecting`)?.step).toBe('setQuorum')
+  expect(step('Secondary UpToDate; Connecting; Connecting')).toBeUndefined()
+})

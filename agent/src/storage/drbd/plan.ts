@@ -5,7 +5,12 @@
 
 import { type DesiredPeer, isLinked, sameData } from '@keelson/shared/model'
 import type { ResourceConfig } from './driver.ts'
-import { findPeerToReconnect, mayResumeWithoutPeer, quorumSettingNow } from './held-writes.ts'
+import {
+  findPeerToReconnect,
+  hasStrayQuorumSetting,
+  mayResumeWithoutPeer,
+  quorumSettingNow,
+} from './held-writes.ts'
 import {
   canClearOutOfSyncBlocks,
   findDisputedPeer,
@@ -13,6 +18,7 @@ import {
   type KernelResource,
   ONLY_PEER,
 } from './kernel/index.ts'
+import { peersToPauseOrResume } from './paused-peers.ts'
 import {
   acceptsOutdatedData,
   dropsWriter,
@@ -28,6 +34,7 @@ import {
   mayResyncFromStalePeer,
   sharesSyncSource,
 } from './sync-source.ts'
+import { isRefusedAsUnrelated } from './unrelated-data.ts'
 import type { DrbdProfile } from './versions.ts'
 
 /** The possible steps. `ensureResource` runs each at most once per call. */
@@ -48,6 +55,7 @@ export type StepName =
   | 'disconnect'
   | 'connect'
   | 'restartSync'
+  | 'resetUnrelated'
   | 'firstSync'
   | 'confirmFirstSync'
   | 'resolveDispute'
@@ -136,6 +144,10 @@ function planQuorum(input: ResourcePlanInput): PendingResourceStep | undefined {
 
   const mayResume = setting === QUORUM_OFF && kernel.device.disk === 'UpToDate'
   if (mayResume && isFrozenByFencing(kernel)) return { step: 'setQuorum', text: 'is still frozen' }
+
+  if (hasStrayQuorumSetting(input, setting)) {
+    return { step: 'setQuorum', text: 'lacks quorum although it has enough disks' }
+  }
 
   const text = 'needs a new data generation before it writes again'
   return findPeerToReconnect(input) && { step: 'requestGeneration', text }
@@ -232,6 +244,7 @@ export function findRecordUpdates(input: ResourcePlanInput): Partial<ResourceRec
     lacksOwnData: lacksOwnData(config, record, kernel),
     unconfirmedTargets: findUnconfirmedTargets(record, kernel),
     discarded,
+    discardOffers: discardChanges && !discarded ? (record.discardOffers ?? 0) : 0,
     verifyToken: startedVerifyToken(input, record),
     twoPrimariesUntil: dualPrimaryDeadline,
     wasShared: wasRecentlyDualPrimary,
@@ -242,6 +255,7 @@ export function findRecordUpdates(input: ResourcePlanInput): Partial<ResourceRec
 
   // A record without an optional field must compare equal to one where it is false or empty.
   const recordedFields = {
+    discardOffers: 0,
     wasShared: false,
     isGenerationRequested: false,
     lacksOwnData: false,
@@ -360,6 +374,8 @@ function planConnections(input: ResourcePlanInput): PendingResourceStep | undefi
 
   // Until the discard has happened, plan no plain reconnect: DRBD would refuse it as split brain.
   if (config.replication.discardChanges && !record?.discarded) {
+    if (isRefusedAsUnrelated(input)) return { step: 'resetUnrelated', text: 'has unrelated data' }
+
     const text = 'has split-brain changes to discard'
     return isDue('discard') ? { step: 'discard', text } : undefined
   }
@@ -558,25 +574,15 @@ function activePeersOf(kernel: KernelResource | undefined): readonly KernelPeer[
   return kernel?.peers.filter((peer) => peer.connection !== 'StandAlone') ?? []
 }
 
-/** Plans pausing or resuming the resync, if any peer is not in the requested state. */
+/** Pauses come first, so that a source never has two targets at a time. */
 function planResyncPause({ config, kernel }: ResourcePlanInput): PendingResourceStep | undefined {
-  const { syncPaused: shouldBePaused } = config.replication
-  if (peersToPauseOrResume(kernel, shouldBePaused).length === 0) return undefined
+  if (peersToPauseOrResume(config, kernel, 'pause').length > 0) {
+    return { step: 'pauseSync', text: 'needs its resync paused' }
+  }
 
-  return shouldBePaused
-    ? { step: 'pauseSync', text: 'needs its resync paused' }
-    : { step: 'resumeSync', text: 'needs its resync resumed' }
-}
-
-/** Includes peers that are still connecting, so that no resync starts once they connect. */
-export function peersToPauseOrResume(
-  kernel: KernelResource | undefined,
-  shouldBePaused: boolean,
-): readonly KernelPeer[] {
-  const peers = activePeersOf(kernel).filter((peer) => isSyncPaused(peer) !== shouldBePaused)
-
-  // Only the target may pause a running resync, because it must first submit its discards.
-  return shouldBePaused ? peers.filter(({ replication }) => replication !== 'SyncSource') : peers
+  return peersToPauseOrResume(config, kernel, 'resume').length > 0
+    ? { step: 'resumeSync', text: 'needs its resync resumed' }
+    : undefined
 }
 
 /** Plans a requested online verify, once the replicas to compare are connected and UpToDate. */
@@ -600,11 +606,6 @@ function planVerify({
   if (activePeersOf(kernel).some((peer) => canClearOutOfSyncBlocks(kernel, peer))) return undefined
   if (!peersToVerify(config, profile, kernel).every(isReady)) return undefined
   return { step: 'verify', text: 'has an online verify pending' }
-}
-
-/** Whether this node has paused resync with the peer. */
-function isSyncPaused({ syncSuspended }: KernelPeer): boolean {
-  return syncSuspended.includes('user')
 }
 
 /** Whether an online verify with the peer is running. */

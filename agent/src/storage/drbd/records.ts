@@ -54,6 +54,8 @@ export interface ResourceRecord {
   readonly verifyToken: string
   /** Split-brain changes were discarded as requested. Discarding again needs a new request. */
   readonly discarded: boolean
+  /** How often the node has offered that discard after the peer had turned it away. */
+  readonly discardOffers?: number
   /** When dual-primary mode expires, in epoch milliseconds; 0 if it is not allowed. */
   readonly twoPrimariesUntil: number
   /** Dual-primary mode is allowed, or was when the nodes were last connected. */

@@ -8,6 +8,7 @@ import { type DesiredPeer, isRefusedPeer } from '@keelson/shared/model'
 import { QUORUM_PING_SECONDS } from '@keelson/shared/node-items'
 import { pairSecret } from '@keelson/shared/pki'
 import type { ResourceConfig } from './driver.ts'
+import { holdWritesHandler } from './held-writes.ts'
 import { groupOptionsBySection, OPTION_SECTIONS, type OptionSection } from './options.ts'
 import { QUORUM_OFF, type QuorumSetting, quorumOptions, quorumSettingOf } from './quorum-setting.ts'
 import { resyncOptions } from './resync-rate.ts'
@@ -37,7 +38,7 @@ const PLACEHOLDER_PEER: DesiredPeer = {
 }
 
 /** A `fence-peer` handler from the host's DRBD configuration could let a frozen primary go on. */
-const KEEP_IO_FROZEN: readonly string[] = ['  handlers {', '    fence-peer "exit 1";', '  }']
+const KEEP_IO_FROZEN = 'exit 1'
 
 /** Renders one resource file. Throws INVALID_ARGUMENT for malformed or reserved options. */
 export function renderResource(config: ResourceConfig, context: RenderContext): string {
@@ -56,7 +57,9 @@ export function renderResource(config: ResourceConfig, context: RenderContext): 
   const lines = [
     `resource ${quote(config.name)} {`,
     ...OPTION_SECTIONS.flatMap((section) => renderSection(section, sections[section])),
-    ...(isDrbd9 ? [] : KEEP_IO_FROZEN),
+    ...(isDrbd9
+      ? renderHandler('disconnected', holdWritesHandler(config))
+      : renderHandler('fence-peer', KEEP_IO_FROZEN)),
     ...renderHost(context, localSection(config, context)),
     ...renderedPeers.flatMap((peer) => renderHost(context, peerSection(peer, context))),
     ...connectionPeers.flatMap((peer) => renderConnection(config, peer, context)),
@@ -250,6 +253,10 @@ function renderConnection(
     `    host ${quote(peerHost(peer, context))} address ${endpoint(peer.address, peer.port)};`,
     '  }',
   ]
+}
+
+function renderHandler(event: string, command: string | undefined): string[] {
+  return command === undefined ? [] : ['  handlers {', `    ${event} ${quote(command)};`, '  }']
 }
 
 function renderSection(section: OptionSection, options: Options): string[] {

@@ -36,6 +36,7 @@ import { copiesOf } from './quorum-setting.ts'
 import { restartInitialSync } from './restart-sync.ts'
 import { setQuorum } from './set-quorum.ts'
 import { awaitsSyncSource } from './sync-source.ts'
+import { discardOffersAfterNext, resetUnrelatedData } from './unrelated-data.ts'
 
 /** Longer than a peer takes to check a resync, and to start resending skipped writes. */
 const RESEND_WAIT_MS = 10_000
@@ -80,6 +81,7 @@ export const STEPS: Readonly<Record<StepName, Step>> = {
       // Back off, in case the peers refuse for another reason.
       return false
     }),
+  resetUnrelated: resetUnrelatedData,
   firstSync,
   confirmFirstSync,
   resolveDispute: (resource) =>
@@ -89,8 +91,8 @@ export const STEPS: Readonly<Record<StepName, Step>> = {
   resize: (resource) => withBackoff(resource, 'resize', () => resize(resource)),
   promote: (resource) => withBackoff(resource, 'promote', () => promote(resource)),
   resend: (resource) => withBackoff(resource, 'resend', () => resendSkippedWrites(resource)),
-  pauseSync: (resource) => setSyncPaused(resource, true),
-  resumeSync: (resource) => setSyncPaused(resource, false),
+  pauseSync: (resource) => setSyncPaused(resource, 'pause'),
+  resumeSync: (resource) => setSyncPaused(resource, 'resume'),
   verify: (resource) => withBackoff(resource, 'verify', () => startOnlineVerify(resource)),
 }
 
@@ -251,12 +253,15 @@ async function discard(resource: ResourceContext): Promise<boolean> {
     throw new KeelsonError('FAILED_PRECONDITION', problem, { reason: 'in-use' })
   }
 
+  const discardOffers = discardOffersAfterNext(planInputOf(resource))
   if (!isStandAlone(kernel())) {
     await drbdadm(resource, 'disconnect')
     await resource.settle(isStandAlone)
   }
 
   await drbdadm(resource, 'connect', '--discard-my-data')
+  await resource.remember({ discardOffers })
+
   return resource.settle((state) => !!state?.peers.some((peer) => peer.replication !== 'Off'))
 }
 

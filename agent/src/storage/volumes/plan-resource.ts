@@ -274,9 +274,10 @@ function resourceConfig(
   const primary =
     (needsFormat || replication.primary) && mayBePrimary(context, { ...replica, replication })
 
-  // `clearOutdated` orders this node to declare its Outdated data current. Ignore it without a
-  // coordinator, because the volume may since have got a replica with newer data.
-  const mayOrderBeStale = replication.clearOutdated && context.isUnconfirmed
+  // These orders declare the data current or worthless. Ignore them without a coordinator, because
+  // the volume may since have got a replica with newer data, or lost one.
+  const { clearOutdated, mayReset } = replication
+  const mayOrderBeStale = (clearOutdated || mayReset) && context.isUnconfirmed
 
   return {
     uid,
@@ -294,7 +295,11 @@ function resourceConfig(
     // Has a value only if the disk was restored from a snapshot smaller than the disk.
     ...(isNewReplica && { snapshotBytes: snapshotBytesOf(context, replica) }),
     provisioned,
-    replication: { ...replication, primary, ...(mayOrderBeStale && { clearOutdated: false }) },
+    replication: {
+      ...replication,
+      primary,
+      ...(mayOrderBeStale && { clearOutdated: false, mayReset: false }),
+    },
   }
 }
 

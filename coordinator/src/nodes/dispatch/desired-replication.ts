@@ -16,7 +16,12 @@ import {
   type VolumeVerification,
 } from '@keelson/shared/model'
 import { pairSecret } from '@keelson/shared/pki'
-import { isReplaced, readsAsZeros, shouldClearOutdated } from '../../kinds/index.ts'
+import {
+  isReplaced,
+  mayResetReplica,
+  readsAsZeros,
+  shouldClearOutdated,
+} from '../../kinds/index.ts'
 import {
   connectedReplicas,
   firstReplica,
@@ -77,6 +82,7 @@ export function desiredReplication(
     ...(forced && { quorumOverride: String(forced.attachedAt) }),
     ...(replica.epoch !== undefined && { epoch: replica.epoch }),
     ...(writer?.isUnconfirmed && { unconfirmed: true }),
+    ...(!own.quorum && mayResetReplica(volume, replica) && { mayReset: true }),
     ...(shouldClearOutdated(volume, replica) && { clearOutdated: true }),
   }
 }

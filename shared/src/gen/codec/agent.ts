@@ -223,6 +223,7 @@ export const desiredReplicationCodec = to.record<pb.DesiredReplication, model.De
   unconfirmed: to.optional(to.bool),
   clearOutdated: to.optional(to.bool),
   copies: to.optional(to.number),
+  mayReset: to.optional(to.bool),
 })
 
 export const desiredReplicaCodec = to.record<pb.DesiredReplica, model.DesiredReplica>({

@@ -410,6 +410,11 @@ export interface DesiredReplication {
    * may write to a single disk.
    */
   readonly copies?: number
+  /**
+   * With discard_changes: the peer's disk is intact. If DRBD 8.4 refuses this node's data as
+   * unrelated, the node may erase its metadata for a full resync.
+   */
+  readonly mayReset?: boolean
 }
 
 /** One replica on the host. */

@@ -27,7 +27,7 @@ export interface FakeReplicationNetworkOptions {
   readonly clock: Clock
   readonly rng: Rng
   /** How fast one replica is copied to another. Default 1 GiB/s. */
-  readonly syncBytesPerSecond?: number
+  readonly syncBytesPerSecond?: number | undefined
   /** Version of the simulated module. Default 9.2.19; 8.4 keeps two replicas and has no quorum. */
   readonly moduleVersion?: string
 }

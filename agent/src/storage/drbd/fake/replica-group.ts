@@ -58,8 +58,8 @@ export interface Member {
   /** The device size, used while the replica is diskless. */
   sizeBytes: number
   primary: boolean
-  /** Resyncs to and from this replica are paused until resumed. */
-  syncPaused: boolean
+  /** The nodes with which resyncs are paused until resumed, in both directions. */
+  readonly pausedPeers: Set<string>
   /** The device is open. */
   open: boolean
   /** It was demoted while open, and fails all I/O until it is closed. */

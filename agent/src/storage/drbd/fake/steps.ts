@@ -4,7 +4,9 @@ import { KeelsonError } from '@keelson/shared/errors'
 import type { FakeVolume } from '../../pools/index.ts'
 import type { ResourceConfig } from '../driver.ts'
 import { findPeerToReconnect, quorumSettingNow } from '../held-writes.ts'
+import { ONLY_PEER } from '../kernel/index.ts'
 import { dataBytes } from '../metadata-size.ts'
+import { peersToPauseOrResume } from '../paused-peers.ts'
 import {
   canAutoResolveSplitBrain,
   findRecordUpdates,
@@ -22,6 +24,7 @@ import {
 import { QUORUM_OFF, type QuorumSetting, quorumSettingOf } from '../quorum-setting.ts'
 import { peerRecordsOf, type ResourceRecord } from '../records.ts'
 import { awaitsSyncSource, newDiskFields } from '../sync-source.ts'
+import { discardOffersAfterNext } from '../unrelated-data.ts'
 import { usesFencing } from './fencing.ts'
 import {
   beginGeneration,
@@ -97,11 +100,16 @@ export const FAKE_STEPS: Readonly<Record<StepName, FakeStep>> = {
   tryDemote: demoteIfClosed,
   yield: demoteIfClosed,
   promote: (resource) => setPrimary(resource, true),
-  discard: (resource) => reconnect(resource, true),
+  discard(resource) {
+    const result = reconnect(resource, true)
+    resource.remember({ discardOffers: discardOffersAfterNext(resource.situation) })
+    return result
+  },
   connect: (resource) =>
     reconnect(resource, canAutoResolveSplitBrain(resource.situation) && isUnwritten(resource)),
   disconnect: () => DONE,
   restartSync,
+  resetUnrelated,
   firstSync,
   confirmFirstSync: repeatHandshake,
   resolveDispute: repeatHandshake,
@@ -109,8 +117,8 @@ export const FAKE_STEPS: Readonly<Record<StepName, FakeStep>> = {
   resize,
   // The fake's resyncs skip no writes, so the planner never chooses this step.
   resend: () => RETRY_LATER,
-  pauseSync: (resource) => setPaused(resource, true),
-  resumeSync: (resource) => setPaused(resource, false),
+  pauseSync: (resource) => setPaused(resource, 'pause'),
+  resumeSync: (resource) => setPaused(resource, 'resume'),
   verify,
 }
 
@@ -267,7 +275,7 @@ function configure(resource: FakeResourceContext): boolean {
       met: new Set(),
       hasFailedWrites: false,
       superseded: new Set(),
-      syncPaused: false,
+      pausedPeers: new Set(),
       standAlone: new Set(),
       discard: new Set(),
       missed: new Set(),
@@ -349,7 +357,8 @@ function forgetPeers(member: Member): void {
     if (data && !nodes.has(node)) dirtyBlocksFor(data, node).wholeBytes = data.sizeBytes
   }
 
-  for (const nodeSet of [data?.seen, data?.outdated, member.missed, member.standAlone]) {
+  const { missed, pausedPeers, standAlone } = member
+  for (const nodeSet of [data?.seen, data?.outdated, missed, pausedPeers, standAlone]) {
     for (const node of [...(nodeSet ?? [])]) {
       if (!nodes.has(node)) nodeSet?.delete(node)
     }
@@ -382,6 +391,10 @@ function forceResyncOnPeerChange({ fabric, situation }: FakeResourceContext, mem
     peers.every(({ node }) => node !== old.node),
   )
   if (!hasPeerChanged || data?.state !== 'UpToDate') return
+
+  // The resyncs of the peer in between have pushed a former peer's generation out of the history.
+  const isFormerPeer = peers.some(({ node }) => data.dirt.get(node)?.wholeBytes)
+  if (isFormerPeer) data.ancestors.clear()
 
   beginGeneration(data, `${nodeOf(member)} at ${fabric.clock.now()}`)
   for (const { node } of peers) dirtyBlocksFor(data, node).wholeBytes = data.sizeBytes
@@ -499,6 +512,14 @@ function restartSync(resource: FakeResourceContext): boolean {
   return reconnect(resource, false)
 }
 
+function resetUnrelated(resource: FakeResourceContext): boolean {
+  const { config, fabric, group, kernel, remember } = resource
+  findDevice(kernel, config).replication = makeMetadata(memberOf(resource).sizeBytes)
+  remember({ discardOffers: 0 })
+  settleReplicaGroup(fabric, group)
+  return DONE
+}
+
 /** Makes this node the initial sync source; the plan has checked that no replica has data. */
 function firstSync(resource: FakeResourceContext): boolean {
   const { fabric, group, config } = resource
@@ -574,8 +595,17 @@ function resize(resource: FakeResourceContext): boolean {
   return DONE
 }
 
-function setPaused(resource: FakeResourceContext, paused: boolean): boolean {
-  memberOf(resource).syncPaused = paused
+function setPaused(resource: FakeResourceContext, action: 'pause' | 'resume'): boolean {
+  const { config, situation } = resource
+  const { pausedPeers } = memberOf(resource)
+
+  for (const peer of peersToPauseOrResume(config, situation.kernel, action)) {
+    // The single peer of DRBD 8.4 has no name.
+    const node = peer.name === ONLY_PEER ? config.replication.peers[0]!.node : peer.name
+    if (action === 'pause') pausedPeers.add(node)
+    else pausedPeers.delete(node)
+  }
+
   settleReplicaGroup(resource.fabric, resource.group)
   return DONE
 }

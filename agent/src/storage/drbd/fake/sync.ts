@@ -205,9 +205,14 @@ function copy(group: ReplicaGroup, { source, target }: FakeResync, bitmap: Dirty
 function mayRun(group: ReplicaGroup, link: Link): boolean {
   const { source, target } = link.sync!
   if (attachedMetadataOf(source)!.state === 'Inconsistent') return false
-  if (link.ends.some(({ syncPaused }) => syncPaused)) return false
+  if (link.ends.some((end) => end.pausedPeers.has(nodeOf(peerOf(link, end))))) return false
   if (missesWrites(group, target)) return false
-  return !activeLinks(group, target).some(
+  return !isBusyTarget(group, link, target)
+}
+
+/** Whether a node resyncs over another link than this one. */
+export function isBusyTarget(group: ReplicaGroup, link: Link, target: Member): boolean {
+  return activeLinks(group, target).some(
     (other) => other !== link && other.sync?.target === target && other.sync.running,
   )
 }

@@ -10,10 +10,11 @@ import {
   type Link,
   linkBetween,
   type Member,
+  nodeOf,
   peerOf,
   type ReplicaGroup,
 } from './replica-group.ts'
-import { outOfSyncBytes } from './sync.ts'
+import { isBusyTarget, outOfSyncBytes } from './sync.ts'
 
 /** The resource as kernel events would describe it. */
 export function toKernelResource(
@@ -68,7 +69,7 @@ function viewPeer(
       disk: 'DUnknown',
       replication: 'Off',
       inFlight: 0,
-      syncSuspended: member.syncPaused ? ['user'] : [],
+      syncSuspended: member.pausedPeers.has(node) ? ['user'] : [],
       connection: member.standAlone.has(node) ? 'StandAlone' : 'Connecting',
       outOfSyncBytes: dirtyBlockBytes(attachedMetadataOf(member)?.dirt.get(node)),
     }
@@ -91,8 +92,8 @@ function viewPeer(
     disk: diskStateOf(peer),
     replication: replicationOf(group, link, member),
     syncSuspended: [
-      ...(member.syncPaused ? ['user'] : []),
-      ...(peer.syncPaused ? ['peer'] : []),
+      ...(member.pausedPeers.has(node) ? ['user'] : []),
+      ...(peer.pausedPeers.has(nodeOf(member)) || isBusyTarget(group, link, peer) ? ['peer'] : []),
       ...(link.sync && !link.sync.running ? ['dependency'] : []),
     ],
     outOfSyncBytes: areBothDiskful ? markedBytes(fabric, group, link) : 0,

@@ -2,6 +2,7 @@
 
 import { isRetired, type Replica, type Volume } from '@keelson/shared/model'
 import { type Draft, heldSource, writesAloneByDesign } from '../../../state/index.ts'
+import { mayResetReplica } from './current-replicas.ts'
 import { findReplica } from './status.ts'
 
 /** Compares the volume with its stored record. Call it before the volume is stored. */
@@ -21,7 +22,8 @@ export function announceSafetyChanges(draft: Draft, volume: Volume): void {
     const isChanged =
       before.epoch !== replica.epoch ||
       hasLeft(before) !== hasLeft(replica) ||
-      wasRetired !== isRetired(volume, replica)
+      wasRetired !== isRetired(volume, replica) ||
+      mayResetReplica(stored, before) !== mayResetReplica(volume, replica)
     if (isChanged) draft.touchNode(node)
 
     // The end of an undone move has an event of its own.

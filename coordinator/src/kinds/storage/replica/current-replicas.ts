@@ -128,6 +128,14 @@ export function hasUsableData(volume: Volume, { node, replication }: Replica): b
   return (volume.status.writers ?? []).every((writer) => writer.node === node)
 }
 
+/** Whether a replica that gives up its data has an intact peer to copy every block from. */
+export function mayResetReplica(volume: Volume, { node }: Replica): boolean {
+  const isIntact = (peer: Replica): boolean =>
+    peer.phase !== 'Failed' && hasUsableData(volume, peer)
+
+  return isGivenUp(volume, node) && dataReplicas(volume).some(isIntact)
+}
+
 function isGivenUp(volume: Volume, node: string): boolean {
   return node === volume.status.discardingNode
 }

@@ -67,25 +67,29 @@ export function undoMove(draft: Draft, volume: Volume): Volume {
 }
 
 /**
- * Names one replica as valid when the source of an unwritten move rejoins on DRBD 8.4. Both have
- * every write, but the peer has begun a data generation, so writing to the source would split them.
+ * Names one replica as valid when the source of a move rejoins on DRBD 8.4, and has the other give
+ * up its data. The peer has gone through data generations that DRBD may no longer relate to it.
  */
 export function withValidSide({ stamp, state }: Draft, moving: Volume, undone: Volume): Volume {
   const source = heldSource(moving)
   const peer = dataReplicas(undone).find(({ node }) => node !== source?.node)
-  if (!source || !peer || undone.status.soleCopies || !isLimitedToTwoNodes(state, undone)) {
-    return undone
-  }
+  if (!source || !peer || !isLimitedToTwoNodes(state, undone)) return undone
 
   const isIntact = (replica: Replica): boolean =>
     isOnline(state, replica.node) && hasSynced(replica) && !isInFailedPool(state, replica)
 
-  if (isIntact(peer) || !isIntact(source) || undone.status.writers) {
-    return acceptAsCurrent(undone, peer, 'Guarded', stamp.now)
-  }
+  // Without a sole copy, nothing was written during the move, and both have every write.
+  const { soleCopies, writers } = undone.status
+  const prefersPeer = isIntact(peer) || !isIntact(source) || writers
+  const decided = soleCopies
+    ? undone
+    : acceptAsCurrent(undone, prefersPeer ? peer : source, 'Guarded', stamp.now)
 
-  const accepted = acceptAsCurrent(undone, source, 'Guarded', stamp.now)
-  return withStatus(accepted, { discardingNode: peer.node })
+  // Only a sole copy with its own disk proves that the other replica has no write of its own.
+  const [valid, second] = decided.status.soleCopies!
+  if (valid!.remote || second) return decided
+  if (valid!.node === peer.node) return withStatus(decided, { discardingNode: source.node })
+  return valid!.node === source.node ? withStatus(decided, { discardingNode: peer.node }) : decided
 }
 
 /**

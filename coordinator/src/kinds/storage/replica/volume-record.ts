@@ -23,7 +23,12 @@ import {
   runningOperation,
   takeStep,
 } from '../../../operations/index.ts'
-import { type Draft, type StateView, UNCONFIRMED_REPLICA } from '../../../state/index.ts'
+import {
+  type Draft,
+  dataReplicas,
+  type StateView,
+  UNCONFIRMED_REPLICA,
+} from '../../../state/index.ts'
 import { refuseStillDeleting, requireFound } from '../../common/lookup.ts'
 import { refuseVolume } from '../../common/refuse.ts'
 import { updateRecoveryOrder } from './all-outdated.ts'
@@ -158,16 +163,15 @@ export function putVolume(draft: Draft, updated: Volume): void {
   const { name } = settled.meta
   if (!draft.state.volumes.has(name)) checkNewVolumeName(name)
 
-  const { attachments = [], discardingNode, replicas } = settled.status
+  const { attachments = [], discardingNode } = settled.status
 
-  // A node whose replica is gone or being deleted has no changes left to discard.
-  const discardingReplica = replicas.find(
-    (replica) => replica.node === discardingNode && replica.phase !== 'Deleting',
-  )
+  // A replica that is gone or being deleted has no changes to discard, and the last one keeps them.
+  const dataNodes = dataReplicas(settled).map(({ node }) => node)
+  const mustDiscard = dataNodes.length > 1 && dataNodes.some((node) => node === discardingNode)
 
   const volume = applySafetyRule(
     draft.state,
-    withStatus(settled, { discardingNode: discardingReplica?.node }),
+    withStatus(settled, { discardingNode: mustDiscard ? discardingNode : undefined }),
     draft.stamp.now,
   )
 
