@@ -10,7 +10,7 @@ import {
   type ReplicaRule,
   type Volume,
 } from '@keelson/shared/model'
-import { poolId, type StateView } from '../state/index.ts'
+import { dataReplicas, poolId, type StateView } from '../state/index.ts'
 import {
   domainRule,
   restrictToTenantNodes,
@@ -50,9 +50,7 @@ const ADMISSION_ONLY_RULES: ReadonlySet<string> = new Set([
 /** Lists the rules that the current placement of a volume's replicas violates. */
 export function brokenVolumeRules(state: StateView, volume: Volume): readonly BrokenRule[] {
   const view = fleetView(state)
-  const replicas = volume.status.replicas.filter(
-    (replica) => isDiskful(replica) && replica.phase !== 'Deleting',
-  )
+  const replicas = dataReplicas(volume)
 
   try {
     const demand = demandOfVolume(volume)

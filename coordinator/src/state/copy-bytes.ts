@@ -1,7 +1,7 @@
 /** Estimates the physical space that copies of a volume take in thin pools. */
+
 import {
   isBackupBase,
-  isDiskful,
   isExpendable,
   isRestoring,
   type Replica,
@@ -10,6 +10,7 @@ import {
   type Volume,
   wasTaken,
 } from '@keelson/shared/model'
+import { dataReplicas } from './replicas.ts'
 
 /** A snapshot as it is stored. */
 export interface SnapshotRecord extends Snapshot {
@@ -21,9 +22,9 @@ export interface SnapshotRecord extends Snapshot {
 
 /** The bytes that a thin copy of the volume takes, judging by its replicas. */
 export function dataBytesOf(volume: Volume): number {
-  const taken = volume.status.replicas
-    .filter((replica) => isDiskful(replica) && replica.phase !== 'Deleting')
-    .map((replica) => Math.max(replica.allocatedBytes, awaitedBytes(volume, replica) ?? 0))
+  const taken = dataReplicas(volume).map((replica) =>
+    Math.max(replica.allocatedBytes, awaitedBytes(volume, replica) ?? 0),
+  )
 
   return Math.min(volume.spec.sizeBytes, Math.max(0, ...taken))
 }

@@ -2,9 +2,10 @@
  * Says which volumes can be used only on a node with a replica, and which of them therefore have
  * to share nodes. The attach enforces this, and everything that chooses nodes plans for it.
  */
+
 import { isDiskful, VOLUME_GROUP_LABEL, type Volume } from '@keelson/shared/model'
 import type { StateView } from './cluster-state.ts'
-import { dataReplicas } from './quorum.ts'
+import { dataReplicas, isReplicated } from './replicas.ts'
 import { createGrouping } from './selections.ts'
 
 /** Whether the class lets nodes without a replica attach. A volume without a class does not. */
@@ -13,9 +14,8 @@ export function allowsRemoteAccess(state: StateView, storageClass: string): bool
 }
 
 /** Whether a volume uses DRBD, but may be attached only on the nodes of its replicas. */
-export function hasLocalAccess(state: StateView, { spec, status }: Volume): boolean {
-  const usesDrbd = status.replicas.some(({ drbdNodeId }) => drbdNodeId !== undefined)
-  return usesDrbd && !allowsRemoteAccess(state, spec.storageClass)
+export function hasLocalAccess(state: StateView, volume: Volume): boolean {
+  return isReplicated(volume) && !allowsRemoteAccess(state, volume.spec.storageClass)
 }
 
 /** Those of the named volumes that have local access. */

@@ -1,18 +1,14 @@
 /** The only place that decides on how many disks a write has to be. */
 
-import { isDiskful, type QuorumMode, type Replica, type Volume } from '@keelson/shared/model'
+import type { QuorumMode, Replica, Volume } from '@keelson/shared/model'
 import type { StateView } from './cluster-state.ts'
 import { copiesFor, recordedCopies } from './copies.ts'
+import { dataReplicas } from './replicas.ts'
 import { replicationProfileOf } from './replication.ts'
 
 /** The quorum mode of the volume's storage class. */
 export function quorumModeOf(state: StateView, volume: Volume): QuorumMode {
   return state.classes.get(volume.spec.storageClass)?.spec.replication?.quorum ?? 'Auto'
-}
-
-/** The volume's diskful replicas, except those that are being deleted. */
-export function dataReplicas({ status }: Volume): readonly Replica[] {
-  return status.replicas.filter((replica) => isDiskful(replica) && replica.phase !== 'Deleting')
 }
 
 /** The disks that the next write needs. The target of a move does not raise the number. */

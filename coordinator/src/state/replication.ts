@@ -1,4 +1,5 @@
 /** The DRBD capabilities of nodes, and which replicas of a volume connect to each other. */
+
 import {
   isUnreachableByPeers,
   type Node,
@@ -8,6 +9,7 @@ import {
   type Volume,
 } from '@keelson/shared/model'
 import type { StateView } from './cluster-state.ts'
+import { dataReplicas } from './replicas.ts'
 
 /** What decides which replicated volumes a node can have. */
 export type ReplicationProfile = Omit<NodeReplication, 'address' | 'limits'>
@@ -77,12 +79,8 @@ export function connectedReplicas({ status }: Volume): readonly Replica[] {
 }
 
 /** The diskful replica that begins a new volume for all: the first one that stays. */
-export function firstReplica({ status }: Volume): Replica | undefined {
-  const kept = status.replicas.filter(
-    ({ phase, role }) => role === 'Diskful' && phase !== 'Deleting',
-  )
-
-  return kept.reduce<Replica | undefined>(
+export function firstReplica(volume: Volume): Replica | undefined {
+  return dataReplicas(volume).reduce<Replica | undefined>(
     (first, one) => ((one.drbdNodeId ?? 0) < (first?.drbdNodeId ?? Infinity) ? one : first),
     undefined,
   )

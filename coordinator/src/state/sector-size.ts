@@ -1,7 +1,9 @@
 /** Looks up the logical sector sizes of pools and volumes. */
-import { isDiskful, type Replica, type Volume } from '@keelson/shared/model'
+
+import type { Replica, Volume } from '@keelson/shared/model'
 import type { StateView } from './cluster-state.ts'
 import { poolId } from './records.ts'
+import { dataReplicas } from './replicas.ts'
 
 type Place = Pick<Replica, 'node' | 'pool'>
 
@@ -25,7 +27,6 @@ export function smallestSectorBytes(
 }
 
 /** The sector size that new replicas of a volume need. */
-export function volumeSectorBytes(state: StateView, { status }: Volume): number | undefined {
-  const replicas = status.replicas.filter((one) => isDiskful(one) && one.phase !== 'Deleting')
-  return smallestSectorBytes(state, replicas)
+export function volumeSectorBytes(state: StateView, volume: Volume): number | undefined {
+  return smallestSectorBytes(state, dataReplicas(volume))
 }

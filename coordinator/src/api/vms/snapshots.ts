@@ -1,4 +1,5 @@
 /** The gRPC handlers for VM snapshots, rollbacks and clones. */
+
 import type { VirtualMachineServiceService, VmSnapshotServiceService } from '@keelson/shared/api'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
 import { checkLabels } from '@keelson/shared/model'
@@ -10,6 +11,7 @@ import {
   volumeOf,
   writableDisks,
 } from '../../kinds/index.ts'
+import { isReplicated } from '../../state/index.ts'
 import type { Committed } from '../../store/commit/index.ts'
 import { authorizeMutation } from '../mutation.ts'
 import { presentCommitted, resourceHandlers } from '../resource.ts'
@@ -89,7 +91,7 @@ async function refuseOpenDisks(term: Term, name: string, snapshot: string): Prom
   const unreplicated = disks
     .filter(({ volume }) => !mayUseDisks(state, vm) || !state.nodeIndex.vmsOf(volume).has(name))
     .flatMap(({ volume }) => state.volumes.get(volume) ?? [])
-    .filter((volume) => volume.status.replicas[0]?.drbdNodeId === undefined)
+    .filter((volume) => !isReplicated(volume))
 
   await Promise.all(unreplicated.map((volume) => refuseInUse(term, volume)))
 }

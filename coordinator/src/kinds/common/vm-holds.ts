@@ -3,12 +3,14 @@
  * and its quota, so it can start when the hold ends. Anything that stops VMs adds a row here.
  */
 import { KeelsonError, type Reason } from '@keelson/shared/errors'
-import { isDiskful, needsLocalReplica, type Volume } from '@keelson/shared/model'
+import { needsLocalReplica, type Volume } from '@keelson/shared/model'
 import { findConflict } from '../../operations/index.ts'
 import {
   allowsRemoteAccess,
+  dataReplicas,
   engineOf,
   isDisklessWriter,
+  isReplicated,
   type StateView,
   suspensionOf,
   type VmRecord,
@@ -114,14 +116,12 @@ export function canReachVolume(
   volume: Volume,
   node: string,
 ): boolean {
-  const replicas = volume.status.replicas.filter(
-    (one) => isDiskful(one) && one.phase !== 'Deleting',
-  )
+  const replicas = dataReplicas(volume)
   // For a lost volume, no other node would be any better.
   if (replicas.length === 0 || replicas.some((one) => one.node === node)) return true
 
   return (
-    replicas.some(({ drbdNodeId }) => drbdNodeId !== undefined) &&
+    isReplicated(volume) &&
     (allowsRemoteAccess(state, volume.spec.storageClass) || isDisklessWriter(volume, node)) &&
     spec.volumeLocality !== 'Required' &&
     !needsLocalReplica(state.nodes.get(node))

@@ -1,7 +1,8 @@
 /** Reports pools and volumes whose writes can fail because of how they were once placed. */
-import { formatSize, isDiskful, type StoragePool } from '@keelson/shared/model'
+import { formatSize, type StoragePool } from '@keelson/shared/model'
 import {
   createSelection,
+  dataReplicas,
   type PoolCandidate,
   poolId,
   poolSectorBytes,
@@ -68,9 +69,9 @@ export function mixedSectorVolumes(state: StateView): FindingGroup {
   const cases = [...names].sort().flatMap((name): readonly FindingCase[] => {
     const volume = state.volumes.get(name)!
     const neededBytes = volumeSectorBytes(state, volume) ?? 0
-    const odd = volume.status.replicas
-      .filter((replica) => isDiskful(replica) && replica.phase !== 'Deleting')
-      .find((replica) => (poolSectorBytes(state, replica) ?? 0) > neededBytes)
+    const odd = dataReplicas(volume).find(
+      (replica) => (poolSectorBytes(state, replica) ?? 0) > neededBytes,
+    )
     if (!odd) return []
 
     const problem = `its replica on ${odd.node} has ${poolSectorBytes(state, odd)}-byte sectors, and rejects the ${neededBytes}-byte writes of the others`

@@ -1,9 +1,8 @@
 /** The limits of automatic rebalancing: its time window, budget, cooldown and holds. */
 import type { OperationKind, VirtualMachine } from '@keelson/shared/model'
 import { claimsOn } from '../../../operations/index.ts'
-import type { Draft, StateView } from '../../../state/index.ts'
+import { type Draft, isReplicated, type StateView } from '../../../state/index.ts'
 import { isShutDown } from '../../common/lookup.ts'
-import { isReplicated } from '../../storage/volume/attach.ts'
 import { whyNotLiveMigratable } from '../../vms/vm/migratability.ts'
 import { SETTINGS } from '../setting/settings.ts'
 import { isInDailyWindow } from '../setting/value-types.ts'

@@ -8,6 +8,7 @@ import {
   createGrouping,
   type Draft,
   engineOf,
+  isReplicated,
   type StateView,
   type VmRecord,
 } from '../../../state/index.ts'
@@ -15,7 +16,6 @@ import { INTERRUPTED } from '../../backups/backup-job/interrupted.ts'
 import { type AssignmentRecord, assignmentRecordId } from '../../common/assignment.ts'
 import { DATA_FOREIGN, hasCondition } from '../../storage/replica/conditions.ts'
 import { findReplica } from '../../storage/replica/status.ts'
-import { isReplicated } from '../../storage/volume/attach.ts'
 import { desiredVmSpec } from '../../vms/vm/desired-item.ts'
 import { LIBVIRT } from '../../vms/vm/libvirt.ts'
 import { recordPreviousHolder } from '../../vms/vm/live-migration.ts'

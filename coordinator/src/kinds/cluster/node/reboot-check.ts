@@ -117,9 +117,7 @@ function harmTo(state: StateView, volume: Volume, node: string): Harm | undefine
 function harmToData(state: StateView, volume: Volume, local: Replica): Harm | undefined {
   if (!isDiskful(local)) return undefined
 
-  const others = volume.status.replicas.filter(
-    (other) => other !== local && isDiskful(other) && other.phase !== 'Deleting',
-  )
+  const others = dataReplicas(volume).filter((other) => other !== local)
   if (others.length === 0) {
     return ['no other node has a replica of', 'add a replica elsewhere, or move it away']
   }

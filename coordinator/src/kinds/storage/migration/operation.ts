@@ -21,7 +21,7 @@ import {
   type StepResult,
   type Wait,
 } from '../../../operations/index.ts'
-import { type Draft, dataReplicas, type StateView } from '../../../state/index.ts'
+import { type Draft, dataReplicas, isReplicated, type StateView } from '../../../state/index.ts'
 import { isOnline } from '../../common/index.ts'
 import { describeReplicaLocations } from '../replica/allocation.ts'
 import { isBeforeFirstSync } from '../replica/preconditions.ts'
@@ -33,7 +33,6 @@ import {
   volumeClaim,
 } from '../replica/volume-record.ts'
 import { deletionWait, replicaWaits } from '../replica/waits.ts'
-import { isReplicated } from '../volume/attach.ts'
 import { withUsableReplica } from '../volume/attach-checks.ts'
 import { activeVmsOf } from './checks.ts'
 import { leaveSnapshotsBehind, withSnapshotsFollowing } from './snapshots.ts'

@@ -6,11 +6,15 @@ import {
   spareCopyBytes,
   whyCopyDoesNotFit,
 } from '../../../placement/index.ts'
-import { dataBytesOf, type PoolCandidate, type StateView } from '../../../state/index.ts'
+import {
+  dataBytesOf,
+  isReplicated,
+  type PoolCandidate,
+  type StateView,
+} from '../../../state/index.ts'
 import { refuseVolume } from '../../common/refuse.ts'
 import { readsAsZeros } from '../../common/zeroing.ts'
 import { nameOf, policyOf, poolsOf, thinPoolsOf, whyReserveIsUsed } from '../replica/pool-space.ts'
-import { isReplicated } from '../volume/attach.ts'
 import type { Copier } from './checks.ts'
 
 /** How a copy uses its thin target pools. */

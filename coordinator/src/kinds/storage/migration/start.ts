@@ -16,6 +16,7 @@ import {
   createTrialState,
   type Draft,
   dataReplicas,
+  isReplicated,
   type StateView,
 } from '../../../state/index.ts'
 import { type CommandOf, type Decision, findVolume } from '../../common/index.ts'
@@ -27,7 +28,6 @@ import { isEncryptedAtRest } from '../replica/encryption.ts'
 import { describeReplicaPhases, requireInitialized } from '../replica/preconditions.ts'
 import { withStatus } from '../replica/status.ts'
 import { putVolume, requireAvailable, touchNodes, volumeSubject } from '../replica/volume-record.ts'
-import { isReplicated } from '../volume/attach.ts'
 import { type Copier, findCopier, requireEqualSizes, requireReachable } from './checks.ts'
 import { describeLeftSnapshots } from './snapshots.ts'
 import { type CopySpace, planCopySpace, withExpectedBytes } from './space.ts'

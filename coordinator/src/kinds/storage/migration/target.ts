@@ -7,6 +7,7 @@ import {
   allowsRemoteAccess,
   dataBytesOf,
   dataReplicas,
+  isReplicated,
   type StateView,
   volumeSectorBytes,
 } from '../../../state/index.ts'
@@ -21,7 +22,6 @@ import {
 import { isEncryptedAtRest } from '../replica/encryption.ts'
 import { placeAddedReplica } from '../replica/move-target.ts'
 import { checkVolumeNames, completeVolumeSpec } from '../replica/volume-record.ts'
-import { isReplicated } from '../volume/attach.ts'
 import { activeVmsOf } from './checks.ts'
 import { withExpectedBytes } from './space.ts'
 

@@ -1,12 +1,6 @@
 /** Reads the state of DRBD connections from the nodes' last reports. */
-import {
-  isDiskful,
-  isLinked,
-  type PeerState,
-  type Replica,
-  type Volume,
-} from '@keelson/shared/model'
-import type { StateView } from '../../../state/index.ts'
+import { isLinked, type PeerState, type Replica, type Volume } from '@keelson/shared/model'
+import { dataReplicas, type StateView } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
 
 /** Whether the replica last reported a working replication link to `node`. */
@@ -23,11 +17,8 @@ export function outOfSyncBytes({ replication }: Replica, node: string): number {
  * The nodes of two data replicas that may differ, because at least one of them reports no
  * connection to the other. Replicas that report no DRBD state are ignored.
  */
-export function disconnectedReplicaPair({ status }: Volume): readonly [string, string] | undefined {
-  const replicas = status.replicas.filter(
-    (replica) =>
-      isDiskful(replica) && replica.phase !== 'Deleting' && replica.replication !== undefined,
-  )
+export function disconnectedReplicaPair(volume: Volume): readonly [string, string] | undefined {
+  const replicas = dataReplicas(volume).filter((replica) => replica.replication !== undefined)
 
   for (const replica of replicas) {
     for (const other of replicas) {

@@ -4,7 +4,13 @@
  * order is: administrator priority, fewest complete replicas, already running, soonest finished.
  */
 import { isDiskful, type Replica, type Resync, sameData, type Volume } from '@keelson/shared/model'
-import { createDraft, createSelection, dataReplicas, type StateView } from '../../../state/index.ts'
+import {
+  createDraft,
+  createSelection,
+  dataReplicas,
+  isReplicated,
+  type StateView,
+} from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
 import { findVolume, refuseStillDeleting } from '../../common/lookup.ts'
 import { refuseVolume } from '../../common/refuse.ts'
@@ -189,7 +195,7 @@ export function decideUpdateResync(
   const volume = findVolume(state, name)
   if (volume.meta.deletionRequestedAt !== undefined) refuseStillDeleting('volume', name)
 
-  if (!volume.status.replicas.some(({ drbdNodeId }) => drbdNodeId !== undefined)) {
+  if (!isReplicated(volume)) {
     refuseVolume(volume, 'is not replicated, so it has no resync')
   }
 

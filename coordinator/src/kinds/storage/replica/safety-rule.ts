@@ -5,6 +5,7 @@
 import { isClearingForRollback, sameData, type Volume } from '@keelson/shared/model'
 import {
   connectedReplicas,
+  isReplicated,
   makeRoomForTarget,
   requiredCopies,
   type StateView,
@@ -46,7 +47,7 @@ const STEPS_ON_REPORTS: readonly Step[] = [
 
 /** Updates the writers, sole copies and retired replicas, or returns the same object. */
 export function applySafetyRule(state: StateView, original: Volume, now: number): Volume {
-  if (original.status.replicas.every(({ drbdNodeId }) => drbdNodeId === undefined)) return original
+  if (!isReplicated(original)) return original
   if (isDiscardingContent(original)) return withoutRecordOfWrites(original)
 
   let volume = STEPS_AT_ONCE.reduce((next, step) => step(state, next, now), original)

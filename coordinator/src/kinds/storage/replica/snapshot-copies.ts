@@ -4,7 +4,6 @@
  */
 import {
   DISK_FAILING,
-  isDiskful,
   isExpendable,
   isHidden,
   poolDiskHealth,
@@ -19,7 +18,7 @@ import {
   wasCompleted,
 } from '@keelson/shared/model'
 import { findConflict } from '../../../operations/index.ts'
-import { type Draft, poolId, type StateView } from '../../../state/index.ts'
+import { type Draft, dataReplicas, poolId, type StateView } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
 import type { PoolLocation } from './allocation.ts'
 
@@ -58,9 +57,8 @@ export function snapshotsOn(state: StateView, volume: Volume, node: string): rea
 }
 
 /** Other nodes that have both a replica of the volume and a Ready copy of the snapshot. */
-function otherHolders({ status }: Volume, snapshot: Snapshot, from: string): readonly string[] {
-  return status.replicas
-    .filter((replica) => isDiskful(replica) && replica.phase !== 'Deleting')
+function otherHolders(volume: Volume, snapshot: Snapshot, from: string): readonly string[] {
+  return dataReplicas(volume)
     .map(({ node }) => node)
     .filter((node) => node !== from && copyOn(snapshot, node)?.phase === 'Ready')
 }

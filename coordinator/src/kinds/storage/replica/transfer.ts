@@ -16,7 +16,13 @@ import {
   type Volume,
   wasProvisioned,
 } from '@keelson/shared/model'
-import { createSelection, type Draft, poolId, type StateView } from '../../../state/index.ts'
+import {
+  createSelection,
+  type Draft,
+  isReplicated,
+  poolId,
+  type StateView,
+} from '../../../state/index.ts'
 import { findNode, isOnline } from '../../common/lookup.ts'
 import { refuseVolume } from '../../common/refuse.ts'
 import type { PoolLocation } from './allocation.ts'
@@ -116,7 +122,7 @@ export function withTransfer(
     target: peer(target.node),
     snapshotUids: snapshots.map(({ meta }) => meta.uid),
     snapshotSizesBytes: snapshots.map(({ status }) => status.sizeBytes),
-    replicated: volume.status.replicas.some(({ drbdNodeId }) => drbdNodeId !== undefined),
+    replicated: isReplicated(volume),
     ...(move.offline && { volumeUid: contentUidOf(volume) }),
   }
 

@@ -39,7 +39,7 @@ import {
   type StepResult,
   type Wait,
 } from '../../../operations/index.ts'
-import type { Draft, StateView } from '../../../state/index.ts'
+import { type Draft, isReplicated, type StateView } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
 import { disconnectedFromWriter, disconnectedReplicaPair } from '../replica/connections.ts'
 import { volumeClaim } from '../replica/volume-record.ts'
@@ -213,7 +213,7 @@ function claimsOf(state: StateView, snapshot: Snapshot): readonly Claim[] {
 
   // Blocking attachments does not protect a volume without DRBD, which a VM opens directly. So also
   // keep VMs from starting, or a guest could write between two snapshots of the group.
-  const usesDrbd = volume.status.replicas[0]?.drbdNodeId !== undefined
+  const usesDrbd = isReplicated(volume)
   const mustExcludeGuests = isConsistencyGroupOpen(snapshot) && !usesDrbd
 
   return mustExcludeGuests ? [claim, { ...claim, activity: 'excluding-guests' }] : [claim]

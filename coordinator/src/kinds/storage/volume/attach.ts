@@ -6,7 +6,7 @@
 
 import { type Attachment, DETACHING_FROM, type Volume } from '@keelson/shared/model'
 import { findConflict, requireNoConflict } from '../../../operations/index.ts'
-import { createDraft, type Draft, type StateView } from '../../../state/index.ts'
+import { createDraft, type Draft, isReplicated, type StateView } from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
 import { findNode, findVolume, isOnline, refuseStillDeleting } from '../../common/lookup.ts'
 import { refuseVolume, refuseVolumeInUse } from '../../common/refuse.ts'
@@ -144,11 +144,6 @@ function recordAttachEvent(
   const discardsWrites = discardingNode && discardingNode !== before.status.discardingNode
   const discardNote = discardsWrites ? `; newer writes on ${discardingNode} are discarded` : ''
   draft.event('Warning', 'VolumeAttached', subject, `on ${node}, forced${discardNote}`)
-}
-
-/** Whether the volume uses DRBD, which is possible even with a single replica. */
-export function isReplicated({ status }: Volume): boolean {
-  return status.replicas.some(({ drbdNodeId }) => drbdNodeId !== undefined)
 }
 
 /** Raises FAILED_PRECONDITION unless an unreplicated volume is stored on this node. */

@@ -13,6 +13,7 @@ import {
   type Draft,
   dataReplicas,
   hasUnchosenSingleReplica,
+  isReplicated,
   poolId,
   type Reinstall,
   type StateView,
@@ -25,7 +26,6 @@ import { refuseProtected } from '../../common/protection.ts'
 import { refusalOf, refuseOccupied, refusePrecondition } from '../../common/refuse.ts'
 import { endEncryptionRequirement, protectionOf } from '../../copies/index.ts'
 import { blockingSnapshots } from '../../storage/replica/busy.ts'
-import { isReplicated } from '../../storage/volume/attach.ts'
 import { decideCreateVolume, decideDeleteVolume } from '../../storage/volume/volume.ts'
 import { freeVolumeName } from '../vm/volume-names.ts'
 import { newVolumesOf } from '../vm/volumes.ts'

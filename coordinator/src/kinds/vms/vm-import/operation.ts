@@ -24,14 +24,20 @@ import {
   type StepResult,
   type Wait,
 } from '../../../operations/index.ts'
-import type { DiskImport, Draft, ImportedDisk, StateView } from '../../../state/index.ts'
+import {
+  type DiskImport,
+  type Draft,
+  type ImportedDisk,
+  isReplicated,
+  type StateView,
+} from '../../../state/index.ts'
 import { includeDecision } from '../../common/compose.ts'
 import { isOnline } from '../../common/lookup.ts'
 import { withStatus } from '../../storage/replica/status.ts'
 import { isUsedOn } from '../../storage/replica/unreachable-node.ts'
 import { putVolume } from '../../storage/replica/volume-record.ts'
 import { replicaWaits } from '../../storage/replica/waits.ts'
-import { decideAttachVolume, detachFrom, isReplicated } from '../../storage/volume/attach.ts'
+import { decideAttachVolume, detachFrom } from '../../storage/volume/attach.ts'
 import { discardImportedVm } from '../vm/delete.ts'
 import { type ImportingVm, isImporting, withImport } from './lookup.ts'
 

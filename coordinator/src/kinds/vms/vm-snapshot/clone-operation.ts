@@ -26,6 +26,7 @@ import {
   createDraft,
   type Draft,
   dataReplicas,
+  isReplicated,
   type Relocation,
   reservedSpaceOf,
   type StateView,
@@ -36,7 +37,6 @@ import { moveReplica } from '../../storage/replica/move-start.ts'
 import type { MoveRequest } from '../../storage/replica/move-target.ts'
 import { volumeSubject } from '../../storage/replica/volume-record.ts'
 import { replicaWaits } from '../../storage/replica/waits.ts'
-import { isReplicated } from '../../storage/volume/attach.ts'
 import { isCloneComplete } from '../../storage/volume/clone.ts'
 import { finishVmDeletion } from '../vm/delete.ts'
 import { needsPlacement } from '../vm/phase.ts'

@@ -13,6 +13,7 @@ import {
   type Draft,
   dataBytesOf,
   dataReplicas,
+  isReplicated,
   type Relocation,
   type ReservedSpace,
   type StateView,
@@ -21,7 +22,6 @@ import { stateAfter } from '../../common/compose.ts'
 import { notPlaceable } from '../../common/refuse.ts'
 import { protectionOf } from '../../copies/index.ts'
 import { transferProblem } from '../../storage/replica/transfer.ts'
-import { isReplicated } from '../../storage/volume/attach.ts'
 import { volumeOf } from '../../storage/volume/writers.ts'
 import type { VmFromVolumes } from '../vm/from-volumes.ts'
 import { needsPlacement } from '../vm/phase.ts'

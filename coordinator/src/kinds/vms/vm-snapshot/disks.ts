@@ -9,7 +9,7 @@ import type {
   Volume,
 } from '@keelson/shared/model'
 import { requireNoConflict } from '../../../operations/index.ts'
-import { type Draft, poolId, type StateView } from '../../../state/index.ts'
+import { type Draft, isReplicated, poolId, type StateView } from '../../../state/index.ts'
 import type { Labels } from '../../common/command.ts'
 import { derivedUid } from '../../common/compose.ts'
 import { findVolume, refuseConflictingSpec, refuseStillDeleting } from '../../common/lookup.ts'
@@ -23,7 +23,6 @@ import {
   snapshotSourceReplicas,
   takeSnapshots,
 } from '../../storage/snapshot/snapshot.ts'
-import { isReplicated } from '../../storage/volume/attach.ts'
 import { volumeOf } from '../../storage/volume/writers.ts'
 import { LIBVIRT } from '../vm/libvirt.ts'
 

@@ -1,9 +1,9 @@
 /** Explains why a starting VM is held back. Its node only knows that it is waiting. */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { Condition, VirtualMachine } from '@keelson/shared/model'
-import type { StateView } from '../../../state/index.ts'
+import { isReplicated, type StateView } from '../../../state/index.ts'
 import { whyNoneCurrent } from '../../storage/replica/proof.ts'
-import { decideAttachVolume, isReplicated } from '../../storage/volume/attach.ts'
+import { decideAttachVolume } from '../../storage/volume/attach.ts'
 import { awaitsCurrentReplica } from '../../storage/volume/attach-checks.ts'
 import { LIBVIRT } from './libvirt.ts'
 import { offlineHolderOf, whyNoQuorumFailover } from './quorum-failover.ts'

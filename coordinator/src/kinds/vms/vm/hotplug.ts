@@ -9,13 +9,13 @@ import {
   type Draft,
   dataReplicas,
   hasLocalAccess,
+  isReplicated,
   replicaNodes,
   type Stamp,
   type StateView,
 } from '../../../state/index.ts'
 import { refusalOf, refusePrecondition } from '../../common/refuse.ts'
 import { placeMovedReplica } from '../../storage/replica/move-target.ts'
-import { isReplicated } from '../../storage/volume/attach.ts'
 import { isAssigned, releaseVolume } from '../../storage/volume/deferred-detach.ts'
 
 /**

@@ -9,6 +9,7 @@ import type { ItemSpec } from '@keelson/shared/node-items'
 import {
   createGrouping,
   type Draft,
+  isReplicated,
   type StateView,
   tunnelAddressOf,
 } from '../../../state/index.ts'
@@ -16,7 +17,6 @@ import { type AssignmentRecord, assignmentRecordId } from '../../common/assignme
 import { currentOffConfirmation, isOnline } from '../../common/lookup.ts'
 import type { Report } from '../../common/on-nodes.ts'
 import { mayHoldVm } from '../../common/possible-guests.ts'
-import { isReplicated } from '../../storage/volume/attach.ts'
 import { liveMigrationTarget } from './migratability.ts'
 import { endMigration } from './migration.ts'
 

@@ -2,9 +2,8 @@
 
 import type { VirtualMachine } from '@keelson/shared/model'
 import { bridgeNamed } from '../../../placement/index.ts'
-import type { StateView, VmRecord } from '../../../state/index.ts'
+import { isReplicated, type StateView, type VmRecord } from '../../../state/index.ts'
 import { assignmentRecordId } from '../../common/assignment.ts'
-import { isReplicated } from '../../storage/volume/attach.ts'
 import { whyCpuIncompatible } from './guest-cpu.ts'
 import { whyQemuTooOld } from './layout.ts'
 import { LIBVIRT } from './libvirt.ts'

@@ -1,8 +1,13 @@
 /** Tells the creator of a VM that a drain of its node would have to restart it. */
 import { needsLocalReplica, type VirtualMachine, type Volume } from '@keelson/shared/model'
 import { demandOfVm, fleetView, staticVmRules } from '../../../placement/index.ts'
-import { type Draft, engineOf, hasLocalAccess, replicationProfileOf } from '../../../state/index.ts'
-import { isReplicated } from '../../storage/volume/attach.ts'
+import {
+  type Draft,
+  engineOf,
+  hasLocalAccess,
+  isReplicated,
+  replicationProfileOf,
+} from '../../../state/index.ts'
 import { isRunByAgent } from './agent-engine.ts'
 import { whyNotLiveMigratable, whyNotMigratableTo } from './migratability.ts'
 
