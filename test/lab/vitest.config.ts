@@ -7,6 +7,7 @@ const DRBD_9 = [
   'cluster-init',
   'cluster-restore',
   'diskless-resync',
+  'failed-disks',
   'failover',
   'interrupted-moves',
   'kubevirt',

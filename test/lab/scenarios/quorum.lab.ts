@@ -224,12 +224,9 @@ describe('two replicas with a writer', () => {
     await journal.start(host(writer))
     await cluster.untilVolume('pair', isRedundant)
 
-    const stallMs = await journal.measureStallMs(async () => {
-      await host(peer).powerCut()
-      await cluster.untilVolume('pair', writesAlone(writer))
-    })
-
-    process.stdout.write(`The writer stalled for ${(stallMs / 1_000).toFixed(1)} s\n`)
+    await host(peer).powerCut()
+    await cluster.untilVolume('pair', writesAlone(writer))
+    await journal.progress()
   })
 
   it('require two disks again once the peer has every write', async () => {

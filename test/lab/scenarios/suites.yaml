@@ -18,6 +18,7 @@
     [
       quorum,
       failover,
+      failed-disks,
       replica-safety,
       interrupted-moves,
       random-faults,
@@ -26,7 +27,7 @@
     ]
   real: DRBD 9
   versions: [lab/linux, drbd9]
-  leavesOut: Default ping timeout; losing the writer during a move; migration between diskless nodes with quorum on
+  leavesOut: Failover with the default ping timeout; losing the writer during a move; migration between diskless nodes with quorum on
 
 - integration: Resync under a diskless writer
   suites: [diskless-resync]
