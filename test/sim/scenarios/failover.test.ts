@@ -206,3 +206,24 @@ it('restarts a VM whose diskless node loses access to the replicas before it is 
 
     expect(await untilMoved(scenario, node)).toBeLessThan(60_000)
   }))
+
+it('needs no fencing of a node on which the only replica was never promoted', () =>
+  runScenario({}, async (scenario) => {
+    const { faults, guestsOf, isWriting, run, state, until, wait } = scenario
+    const [home = '', peer = ''] = await createRemoteVm(scenario)
+    await run('RemoveReplica', { volume: 'web-root', node: peer })
+    await wait(10_000)
+
+    const boot = faults.powerOff(home)
+    await until(() => state().nodes.get(home)?.status.phase === 'Offline')
+    await run('ConfirmNodeOff', { node: home, why: 'test' })
+    await wait(15_000)
+
+    const { node } = state().virtualMachines.get('web')!.status
+    expect(node).not.toBe(home)
+    faults.isolate(node)
+    boot()
+
+    await until(() => isWriting('web'))
+    expect(guestsOf('web')).not.toContain(node)
+  }))

@@ -4,9 +4,9 @@ import { findDevice } from '../devices.ts'
 import { runScenario, type Scenario } from '../scenario.ts'
 import { ATTACH, expectRepaired, kernelOf, nodesOf, statusOf, untilWritten } from './steps.ts'
 
-/** Attaches three replicas on two nodes, as a live migration does. Only the first one writes. */
-async function shareVolume(scenario: Scenario): Promise<string[]> {
-  await scenario.createVolume('v', { replicas: 3 })
+/** Attaches a volume on two nodes, as a live migration does. Only the first one writes. */
+async function shareVolume(scenario: Scenario, replicas: number = 3): Promise<string[]> {
+  await scenario.createVolume('v', { replicas })
 
   const nodes = nodesOf(scenario)
   const [source = '', target = ''] = nodes
@@ -47,4 +47,29 @@ it('adds no replica that would freeze the source of a migration', () =>
     expect(refusal?.message).toContain('try again shortly')
     await scenario.wait(3_000)
     await untilWritten(scenario)
+  }))
+
+it('lets the frozen target of a migration on DRBD 8.4 take over, if the source dies without a grant', () =>
+  runScenario({ drbd: 8 }, async (scenario) => {
+    const { faults, run, state, until } = scenario
+    const [source = '', target = ''] = await shareVolume(scenario, 2)
+
+    // The source confirms the detach, and is cut off before the target has stepped down.
+    const restartAgent = faults.killAgent(target)
+    await run('DetachVolume', { volume: 'v', node: target })
+    await scenario.wait(500)
+    faults.isolate(source)
+    restartAgent()
+    await until(() => kernelOf(scenario, target)?.role === 'Secondary')
+    expect(statusOf(scenario).discardingNode).toBe(target)
+
+    faults.powerOff(source)
+    await until(() => state().nodes.get(source)?.status.phase === 'Offline')
+    await run('ConfirmNodeOff', { node: source, why: 'test' })
+    await run('DetachVolume', { volume: 'v', node: source })
+    await run('AttachVolume', { ...ATTACH, node: target })
+
+    await untilWritten(scenario)
+    await expectRepaired(scenario)
+    expect(statusOf(scenario).discardingNode).toBeUndefined()
   }))

@@ -136,8 +136,13 @@ export function mayResetReplica(volume: Volume, { node }: Replica): boolean {
   return isGivenUp(volume, node) && dataReplicas(volume).some(isIntact)
 }
 
-function isGivenUp(volume: Volume, node: string): boolean {
-  return node === volume.status.discardingNode
+/** Whether the node is to discard its changes, and may therefore lack acknowledged writes. */
+export function isGivenUp(volume: Volume, node: string): boolean {
+  const { discardingNode, soleCopies } = volume.status
+
+  // Without a sole copy, both disks of a pair have every write. The discard only parts two frozen
+  // primaries then, and either replica can take over.
+  return node === discardingNode && (soleCopies !== undefined || dataReplicas(volume).length !== 2)
 }
 
 /** The data replicas that `witness` reports as UpToDate, with its own. */

@@ -16,7 +16,7 @@ import {
   writesAloneByDesign,
 } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
-import { inSyncWith, isCurrent } from './current-replicas.ts'
+import { inSyncWith, isCurrent, isGivenUp } from './current-replicas.ts'
 import { hasApplied, isFresh, withNewEpoch } from './epochs.ts'
 import { afterConfirmation, afterRelease, findSoleCopy, withoutSoleCopy } from './sole-copies.ts'
 import { findReplica, withStatus } from './status.ts'
@@ -170,6 +170,11 @@ export function confirmWriters(state: StateView, original: Volume, now: number):
     const isAlone = activeWriters(volume).length === 1
     if (stage === 'Detaching' && !(isAlone && isLimitedToTwoNodes(state, volume))) continue
     if (!mayWrite(state, volume, replica)) continue
+
+    // The primary that it had to give way to has ended without writing alone.
+    if (volume.status.discardingNode === node && !isGivenUp(volume, node)) {
+      volume = withStatus(volume, { discardingNode: undefined })
+    }
 
     volume = withWriter(volume, node, { node, stage: stage === 'Waiting' ? 'Attached' : stage })
     volume = withNewEpoch(state, afterConfirmation(state, volume, replica, now), node)

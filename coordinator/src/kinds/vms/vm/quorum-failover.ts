@@ -2,11 +2,14 @@
  * Decides when a VM on an unreachable node can fail over without confirmation: the node lacks
  * quorum on every volume that the VM writes to, and its agent self-fences such guests.
  */
-import type { VirtualMachine } from '@keelson/shared/model'
+import type { VirtualMachine, Volume } from '@keelson/shared/model'
 import type { StateView } from '../../../state/index.ts'
 import { type AssignmentRecord, assignmentRecordId } from '../../common/assignment.ts'
 import { isOnline } from '../../common/lookup.ts'
+import { replicasWithAllWrites } from '../../storage/replica/current-replicas.ts'
 import { whyNoneCurrent } from '../../storage/replica/proof.ts'
+import { isNodeLost } from '../../storage/replica/unreachable-node.ts'
+import { findWriter } from '../../storage/replica/writers.ts'
 import { areWritesReplicated } from '../../storage/volume/exclusive-access.ts'
 import { volumeOf } from '../../storage/volume/writers.ts'
 import { LIBVIRT } from './libvirt.ts'
@@ -38,10 +41,22 @@ export function whyNoQuorumFailover(state: StateView, vm: VirtualMachine): strin
 
   const unprotected = writableVolumes.find((name) => {
     const volume = state.volumes.get(name)
-    return !volume || !areWritesReplicated(state, volume, node)
+    return !volume || !(areWritesReplicated(state, volume, node) || cannotStart(state, vm, volume))
   })
 
   return unprotected && describeUnprotected(state, unprotected, node)
+}
+
+/** A guest that still waits for its disk's promotion cannot run, as long as none is ordered. */
+function cannotStart(state: StateView, { status }: VirtualMachine, volume: Volume): boolean {
+  const { engine, node } = status
+  return (
+    engine?.phase === 'Starting' &&
+    engine.node === node &&
+    findWriter(volume, node)?.stage === 'Waiting' &&
+    isNodeLost(state, volume, node) &&
+    replicasWithAllWrites(state, volume).length > 0
+  )
 }
 
 /**
