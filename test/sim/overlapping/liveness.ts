@@ -85,10 +85,15 @@ export async function fenceIfRequired(run: Cluster, broken: string): Promise<voi
   const mayWait = (volume: Volume): boolean =>
     hasOnlyCopy(world, volume, broken) || mayHaveOnlyCopy(world, volume, broken)
 
-  // A guest that hangs on a healthy node needs a grant, and nobody's fencing.
+  // A guest that hangs on a healthy node needs a grant, and nobody's fencing. But the source of its
+  // migration is a second writer until it has let go of the disks.
+  const isWriter = ({ status }: Volume): boolean =>
+    status.writers?.some(({ node }) => node === broken) ?? false
+
   const awaitsFencing = (vm: VirtualMachine): boolean =>
     namesFencing(vm, broken) &&
-    run.guestsOf(vm.meta.name).every((node) => node === broken) &&
+    (run.guestsOf(vm.meta.name).every((node) => node === broken) ||
+      disksOf(run, vm).some(isWriter)) &&
     disksOf(run, vm).some((volume) => needsFencing(world, volume, broken))
 
   const down = idleVms(run).filter((vm) => !disksOf(run, vm).some(mayWait))

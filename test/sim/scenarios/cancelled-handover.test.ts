@@ -1,6 +1,8 @@
 /** A live migration can be cancelled after its guest has resumed on the target. */
 import { expect, it } from 'vitest'
+import { fenceIfRequired } from '../overlapping/liveness.ts'
 import { runScenario } from '../scenario.ts'
+import { expectRepaired } from './steps.ts'
 
 it.each([1_500, 10_000])(
   'keeps the writes that only the target of a cancelled migration has, when it reboots after %i ms',
@@ -56,4 +58,25 @@ it("a node's delayed report that it removed a VM after one migration does not co
     const assignment = () => state().table('hostItem').get(`${first}/machine/web`)
     expect(await until(() => !assignment())).toBeGreaterThan(5_800)
     await until(() => isWriting('web'))
+  }))
+
+it('asks to fence the isolated source of a cancelled migration on DRBD 8.4, and then goes on', () =>
+  runScenario({ drbd: 8 }, async (scenario) => {
+    const { createVm, faults, guestsOf, host, isWriting, run, state, until, wait } = scenario
+    const source = await createVm('web', 2)
+    await run('MoveVirtualMachine', { name: 'web', toNode: '' })
+
+    const { name } = state().runningOperation('VirtualMachineMove', 'vm/web')!.meta
+    await until(() => guestsOf('web').length === 0, 1)
+    faults.cutControl(source)
+    await run('CancelOperation', { name })
+    await until(() => host(source).vms.guests.size === 0 && guestsOf('web').length === 1, 1)
+    faults.cutReplication(source)
+    await wait(60_000)
+    expect(isWriting('web')).toBe(false)
+
+    await scenario.complete(fenceIfRequired(scenario, source))
+
+    expect(await until(() => isWriting('web'))).toBeLessThan(30_000)
+    await expectRepaired(scenario)
   }))
