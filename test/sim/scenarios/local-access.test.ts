@@ -318,3 +318,21 @@ it('names the node that a VM waits for after a failover to a replica that has ye
     expect(checkFailover(scenario, home)).toEqual([])
     await expectRepaired(scenario)
   }))
+
+it('promises no restart to a VM that has lost one disk and has the sole copy of the other', () =>
+  runScenario({}, async (scenario) => {
+    const { faults, run, state, wait } = scenario
+    const home = await scenario.createVm('web', 2, [], TWO_DISKS)
+    await run('AddReplica', { volume: 'web-data', node: '', pool: '' })
+    await untilIdle(scenario)
+
+    faults.cutReplication(home)
+    await wait(45_000)
+
+    const { conditions, node } = state().virtualMachines.get('web')!.status
+    expect(node).toBe(home)
+    expect(JSON.stringify(conditions)).toContain(
+      `every write to volume web-root; reconnect ${home}`,
+    )
+    await expectRepaired(scenario)
+  }))

@@ -130,11 +130,10 @@ function noQuorumCondition(state: StateView, vm: VirtualMachine): DerivedConditi
   if (!volume) return undefined
 
   const obstacle = whyWaitsForQuorum(state, vm)
-  const remedy = whyNotWritable(state, volume)?.remedy
-  const alternative = remedy ? `; otherwise, ${remedy}` : ''
+  const remedy = whyNotWritable(state, volume)?.remedy ?? `reconnect ${vm.status.node} to its peers`
   const outlook = obstacle
     ? `it waits, because ${obstacle}`
-    : `it restarts on another node after ${failoverDelayMs(state, vm) / 1_000} s, if its placement rules and capacity allow${alternative}`
+    : `it restarts on another node after ${failoverDelayMs(state, vm) / 1_000} s, if its placement rules and capacity allow; otherwise, ${remedy}`
 
   const message = `the VM cannot write: volume ${volume.meta.name} has no quorum or no reachable data on ${vm.status.node}; ${outlook}`
   return { type: 'Ready', status: 'False', reason: NO_QUORUM, message }

@@ -7,7 +7,7 @@
 import type { Replica, VirtualMachine, Volume } from '@keelson/shared/model'
 import { findConflict } from '../../../operations/index.ts'
 import { sharesVolume } from '../../../placement/index.ts'
-import type { StateView } from '../../../state/index.ts'
+import { hasLocalAccess, type StateView } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
 import { isQuorate } from '../../storage/replica/connections.ts'
 import { replicasWithAllWrites } from '../../storage/replica/current-replicas.ts'
@@ -72,7 +72,18 @@ export function whyWaitsForQuorum(state: StateView, vm: VirtualMachine): string 
     }
   }
 
-  return undefined
+  // The VM takes all its disks along, also those that still have quorum here.
+  const { node } = vm.status
+  const tied = volumesOf(state, vm).find(
+    (volume) =>
+      hasLocalAccess(state, volume) &&
+      replicasWithAllWrites(state, volume).every((replica) => replica.node === node),
+  )
+
+  return (
+    tied &&
+    `no other node is known to have every write to volume ${tied.meta.name}; reconnect ${node} to its peers`
+  )
 }
 
 /**
