@@ -27,7 +27,7 @@ import {
   reachesData,
 } from './replica-group.ts'
 import { advanceResyncs, runSyncHandshake, stopSync } from './sync.ts'
-import { advanceWrites, failWrites, outdateOthers } from './writes.ts'
+import { advanceWrites, failWrites, markMissingOnPeers, outdateOthers } from './writes.ts'
 
 /** How long nodes take to connect. */
 const HANDSHAKE_MS = 200
@@ -348,7 +348,11 @@ export function dropLink(fabric: Fabric, group: ReplicaGroup, link: Link): void 
 
   for (const write of group.writes) {
     for (const end of link.ends) {
-      if (write.primary === end) write.waiting.delete(peerOf(link, end))
+      if (write.primary !== end) continue
+
+      const peer = peerOf(link, end)
+      write.waiting.delete(peer)
+      if (write.applied.has(peer)) markMissingOnPeers(group, write, [peer])
     }
   }
 

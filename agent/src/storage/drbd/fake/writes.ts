@@ -267,19 +267,24 @@ function finish(fabric: Fabric, group: ReplicaGroup, pending: PendingWrite): voi
   if (hasLostPeer) beginGenerationIfPeerAbsent(fabric, group, primary)
 
   markInSync([...done], offset)
-  markMissingOnPeers(group, pending)
+  markMissingOnPeers(group, pending, done)
   pending.settle()
 }
 
 /**
- * DRBD sets a write's out-of-sync marks when the primary announces who has acknowledged it. A
- * resync that ended while the write was in flight therefore cannot have cleared them.
+ * DRBD sets a write's out-of-sync marks when the primary announces who has acknowledged it, or when
+ * a holder loses that primary (`cleanup_unacked_peer_requests`). A resync that ended while the
+ * write was in flight therefore cannot have cleared them.
  */
-function markMissingOnPeers(group: ReplicaGroup, { done, offset, text }: PendingWrite): void {
+export function markMissingOnPeers(
+  group: ReplicaGroup,
+  { offset, text }: PendingWrite,
+  holders: Iterable<Member>,
+): void {
   const hasWrite = ({ volume }: Member): boolean => volume?.content.get(offset) === text
   const lacking = [...group.members.values()].filter((member) => member.volume && !hasWrite(member))
 
-  for (const holder of [...done].filter(hasWrite)) {
+  for (const holder of [...holders].filter(hasWrite)) {
     const data = attachedMetadataOf(holder)!
     for (const peer of lacking) dirtyBlocksFor(data, nodeOf(peer)).blocks.add(offset)
   }
