@@ -105,6 +105,30 @@ describe('three replicas', () => {
       expect(await Promise.race([writing, delay(3_000, 'frozen')])).toBe('frozen')
       await cluster.startAgent('n1')
     })
+  })
+
+  it('resync a peer in full if DRBD has forgotten which writes it lacks', async () => {
+    await keelson('volume attach gap --node n1')
+    await cluster.stopAgent('n1', 'KILL')
+    lab.cut('n1', 'n2')
+    lab.cut('n1', 'n3')
+    const writing = host('n1').ok(block)
+    await host('n1').waitFor('drbdsetup show gap | grep -qE "quorum\\s+3;"')
+
+    // Without the hold, the writer resumes in the generation that n3 has too.
+    lab.heal('n1', 'n2')
+    await host('n1').waitFor('drbdsetup status gap | grep -q peer-disk:UpToDate')
+    await host('n1').ok('drbdsetup resource-options gap --quorum=2 --quorum-minimum-redundancy=2')
+    await writing
+    await host('n1').ok(`${block} seek=1`)
+
+    await cluster.startAgent('n1')
+    await cluster.untilVolume('gap', (volume) => !isEqual(volume))
+    lab.heal('n1', 'n3')
+
+    await cluster.untilVolume('gap', isRedundant)
+    await storage.expectEqualBytes('gap')
+    await keelson('volume detach gap')
     await keelson('volume delete gap')
   })
 

@@ -11,6 +11,9 @@ import type { ResourceContext } from './context.ts'
 import { reconnect } from './handshake.ts'
 import type { KernelPeer, KernelResource } from './kernel/index.ts'
 
+/** Two of DRBD's attempts to connect. */
+const OTHER_PEERS_WAIT_MS = 4_000
+
 /**
  * Runs before a primary may write alone. It does nothing if that would cost a peer a full resync,
  * because DRBD usually begins the generation itself; `ensureGeneration` then checks that.
@@ -44,14 +47,27 @@ export async function ensureGeneration(resource: ResourceContext): Promise<void>
   await begin(resource)
 }
 
-/** Has DRBD begin a generation when the frozen primary resumes, if an absent peer needs that. */
-export async function requestGeneration(resource: ResourceContext, nodeId: number): Promise<void> {
-  const { config, context } = resource
+/**
+ * Has DRBD begin a generation when the frozen primary resumes, if an absent peer needs that.
+ * `findPeer` returns a peer to reconnect for it, while that is still necessary and possible.
+ */
+export async function requestGeneration(
+  resource: ResourceContext,
+  findPeer: () => KernelPeer | undefined,
+): Promise<void> {
+  const { config, context, signal } = resource
   const kernel = await context.watch.read(config.name)
 
-  // The loss of a peer makes a generation due, and DRBD keeps it due while I/O is suspended.
   if (kernel && (await findAbsentEqualPeers(resource, kernel)).length > 0) {
-    await reconnect(context, config.name, nodeId)
+    // After a partition, the other peers are about to return too, which ends the hold. A reconnect
+    // during their handshake would abort it, and stall all of them for 30 s.
+    await context.watch.until(() => findPeer() === undefined, OTHER_PEERS_WAIT_MS, signal)
+
+    const peer = findPeer()
+    if (peer === undefined) return
+
+    // The loss of a peer makes a generation due, and DRBD keeps it due while I/O is suspended.
+    await reconnect(context, config.name, peer.nodeId)
   }
 
   await resource.remember({ isGenerationRequested: true })

@@ -68,9 +68,13 @@ async function submitDiscards(resource: ResourceContext, source: KernelPeer): Pr
   await sleep(clock, PLAIN_RESYNC_MS, signal)
 }
 
-/** Resyncs a former sync target that may lack writes. Returns whether the resync has started. */
+/** Resyncs a peer that may lack writes. Returns whether the resync has started. */
 export async function resendSkippedWrites(resource: ResourceContext): Promise<boolean> {
   const { config, context, kernel, record, signal } = resource
+
+  // Each peer that resyncs or shuts down is Outdated for a moment.
+  await resource.settle((state) => findResend(record(), state)?.peer.disk !== 'Outdated')
+
   const resend = findResend(record(), kernel())
   if (resend === undefined) return true
 
@@ -88,7 +92,15 @@ export async function resendSkippedWrites(resource: ResourceContext): Promise<bo
     return false
   }
 
-  return resource.settle((state) => findResend(record(), state)?.peer.nodeId !== peer.nodeId)
+  const hasStarted = await resource.settle(
+    (state) => findResend(record(), state)?.peer.nodeId !== peer.nodeId,
+  )
+
+  // DRBD now has every block marked, also across a reboot.
+  const unmarkedPeers = record().unmarkedPeers?.filter((nodeId) => nodeId !== peer.nodeId)
+  if (isFull && unmarkedPeers) await resource.remember({ unmarkedPeers })
+
+  return hasStarted
 }
 
 /**

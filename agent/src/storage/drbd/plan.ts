@@ -27,7 +27,7 @@ import {
 } from './plan-role.ts'
 import { hasEnoughDisks, isFrozenByFencing, QUORUM_OFF, quorumSettingOf } from './quorum-setting.ts'
 import type { ResourceRecord } from './records.ts'
-import { findResend, findUnconfirmedTargets } from './skipped-writes.ts'
+import { findResend, findUnconfirmedTargets, findUnmarkedPeers } from './skipped-writes.ts'
 import {
   awaitsSyncSource,
   lacksOwnData,
@@ -243,6 +243,7 @@ export function findRecordUpdates(input: ResourcePlanInput): Partial<ResourceRec
     wasUpToDate: record.wasUpToDate || kernel.device?.disk === 'UpToDate',
     lacksOwnData: lacksOwnData(config, record, kernel),
     unconfirmedTargets: findUnconfirmedTargets(record, kernel),
+    unmarkedPeers: findUnmarkedPeers(record, kernel),
     discarded,
     discardOffers: discardChanges && !discarded ? (record.discardOffers ?? 0) : 0,
     verifyToken: startedVerifyToken(input, record),
@@ -260,6 +261,7 @@ export function findRecordUpdates(input: ResourcePlanInput): Partial<ResourceRec
     isGenerationRequested: false,
     lacksOwnData: false,
     unconfirmedTargets: [],
+    unmarkedPeers: [],
     ...record,
   }
 

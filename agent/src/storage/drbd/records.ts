@@ -48,6 +48,8 @@ export interface ResourceRecord {
   readonly lacksOwnData?: boolean
   /** Node IDs of the peers that may lack writes that a diskless primary sent to this node. */
   readonly unconfirmedTargets?: readonly number[]
+  /** Node IDs of the peers that lack writes of this node, and for which DRBD has no marks. */
+  readonly unmarkedPeers?: readonly number[]
   /** The initial sync was skipped on DRBD 8.4, and the peers have not reconnected since. */
   readonly needsHandshake?: boolean
   /** The token of the last online verify that was started. */

@@ -7,7 +7,7 @@ import type { KernelResource } from './kernel/index.ts'
 import { findPeer } from './plan.ts'
 import { copiesOf } from './quorum-setting.ts'
 import type { ResourceRecord } from './records.ts'
-import { findUnconfirmedTargets } from './skipped-writes.ts'
+import { findUnconfirmedTargets, findUnmarkedPeers } from './skipped-writes.ts'
 
 /** The inputs of `listResources`. */
 export interface ListSources {
@@ -82,7 +82,10 @@ function stateOf(
 
 /** The state of each configured peer. A peer that the kernel does not list is StandAlone. */
 function peersOf(record: ResourceRecord, kernel: KernelResource): PeerState[] {
-  const unconfirmedTargets = findUnconfirmedTargets(record, kernel)
+  const unconfirmedTargets = [
+    ...findUnconfirmedTargets(record, kernel),
+    ...findUnmarkedPeers(record, kernel),
+  ]
 
   return record.peers.map(({ node, nodeId }) => {
     const peer = findPeer(kernel, nodeId)

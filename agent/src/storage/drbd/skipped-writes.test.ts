@@ -2,9 +2,10 @@ import { expect, it } from 'vitest'
 import { newRecord } from './context.ts'
 import { parseEvent } from './kernel/events.ts'
 import { createKernelState, type KernelState } from './kernel/index.ts'
+import type { ResourceRecord } from './records.ts'
 import { renderResource } from './render.ts'
 import { listResources } from './resource-state.ts'
-import { findResend, findUnconfirmedTargets } from './skipped-writes.ts'
+import { findResend, findUnconfirmedTargets, findUnmarkedPeers } from './skipped-writes.ts'
 import { configFixture } from './testing.ts'
 import { profileOf } from './versions.ts'
 
@@ -54,14 +55,15 @@ function startWatching(): KernelState {
 /** Updates the record after each event, as the agent does, and returns the resync that is due. */
 function resendAfter(events: readonly string[]): string {
   let state = startWatching()
-  let record = { ...newRecord(configFixture()), peers: PEERS }
+  let record: ResourceRecord = { ...newRecord(configFixture()), peers: PEERS }
 
   for (const event of events) {
     if (event === AGENT_RESTARTS) state = startWatching()
     else applyEvent(state, event)
 
     const unconfirmedTargets = findUnconfirmedTargets(record, state.find('data')!)
-    record = { ...record, unconfirmedTargets }
+    const unmarkedPeers = findUnmarkedPeers(record, state.find('data')!)
+    record = { ...record, unconfirmedTargets, unmarkedPeers }
   }
 
   const resend = findResend(record, state.find('data'))
@@ -166,4 +168,34 @@ it('creates diskless peers before the replicas, so that a sync target asks them 
   const profile = profileOf('9.3.3', '9.22.0')
   const text = renderResource(config, { profile, hostName: 'n1', twoPrimaries: false })
   expect(text.match(/(?<=host ")n[23]/g)).toEqual(['n3', 'n2'])
+})
+
+const PROMOTED = [WRITER_LEAVES, 'resource role:Primary']
+const LEFT_OUTDATED = target('replication:Established peer-disk:Outdated out-of-sync:64')
+const RETURNS_MARKED = `${IDLE} out-of-sync:64`
+
+it.each<[string, string, string[]]>([
+  ['the marked blocks', 'it is left Outdated', [SYNCING, LEFT_OUTDATED]],
+  ['all blocks', 'it returns with marks and no resync', [DISCONNECTED, RETURNS_MARKED, CLEAN_POLL]],
+  [
+    'all blocks',
+    'it returns Outdated and then turns UpToDate',
+    [DISCONNECTED, LEFT_OUTDATED, IDLE],
+  ],
+  ['all blocks', 'the agent restarts then', [DISCONNECTED, RETURNS_MARKED, AGENT_RESTARTS]],
+  [
+    'all blocks',
+    'a partial resync follows',
+    [DISCONNECTED, RETURNS_MARKED, DISCONNECTED, ...RESYNC],
+  ],
+  ['nothing', 'it returns without marks', RECONNECT],
+  ['nothing', 'it returns for a resync', [DISCONNECTED, ...RESYNC, CLEAN_POLL]],
+  ['nothing', 'the writer is frozen', ['resource suspended:quorum', LEFT_OUTDATED]],
+  [
+    'nothing',
+    'the marks are on a secondary',
+    ['resource role:Secondary', DISCONNECTED, RETURNS_MARKED],
+  ],
+])('resends %s to the peer of a local writer if %s', (expected, _, events) => {
+  expect(resendAfter([...PROMOTED, ...events])).toBe(expected)
 })

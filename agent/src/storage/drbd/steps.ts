@@ -53,10 +53,7 @@ export const STEPS: Readonly<Record<StepName, Step>> = {
   endPreparation,
   setQuorum: applyQuorum,
   async requestGeneration(resource) {
-    const peer = findPeerToReconnect(planInputOf(resource))
-    if (peer === undefined) return
-
-    await requestGeneration(resource, peer.nodeId)
+    await requestGeneration(resource, () => findPeerToReconnect(planInputOf(resource)))
     await applyQuorum(resource)
   },
   makeMetadata,

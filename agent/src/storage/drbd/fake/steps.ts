@@ -115,8 +115,8 @@ export const FAKE_STEPS: Readonly<Record<StepName, FakeStep>> = {
   resolveDispute: repeatHandshake,
   clearOutdated,
   resize,
-  // The fake's resyncs skip no writes, so the planner never chooses this step.
-  resend: () => RETRY_LATER,
+  // The fake skips no writes and drops no marks, so a handshake is all that a peer can need.
+  resend: repeatHandshake,
   pauseSync: (resource) => setPaused(resource, 'pause'),
   resumeSync: (resource) => setPaused(resource, 'resume'),
   verify,

@@ -3,6 +3,7 @@
  * Fields that only newer modules have are optional. Sizes are in bytes. Pure, but for the state it
  * holds.
  */
+import { trackDroppedMarks } from './dropped-marks.ts'
 import type { DrbdEvent, EventObject, Fields } from './events.ts'
 import { checkAfterEvent, checkAfterPoll, type ResyncCheck } from './resync-check.ts'
 
@@ -58,6 +59,8 @@ export interface KernelPeer {
   readonly resyncCheck?: ResyncCheck
   /** This peer has been behind under a diskless primary, and no check has passed since. */
   readonly hadDisklessWriter?: boolean
+  /** This peer has missed writes of this node, and DRBD no longer knows which. */
+  readonly hasDroppedMarks?: boolean
 }
 
 /** The name of DRBD 8.4's single peer. 8.4 stops listing the peer when it drops the connection. */
@@ -178,12 +181,21 @@ function applyStateEvent(resources: Map<string, Objects>, event: StateEvent): vo
 
     // Also derive what the kernel does not report: whether an online verify has run, whether a peer
     // may lack this node's writes, and the result of the latest resync.
-    objects.set(key, { ...before, ...fields, ...verifyHistory(event) })
+    const after = { ...before, ...fields, ...verifyHistory(event) }
+    const isPrimary = objects.get(RESOURCE_KEY)?.role === 'Primary'
+    const dropped = isFromDrbd9(after) && trackDroppedMarks(before, after, { isPrimary })
+    objects.set(key, { ...after, ...dropped })
+
     trackLocalWrites(objects, event)
     trackResyncs(objects)
   }
 
   resources.set(resource, objects)
+}
+
+/** Only DRBD 9 gives its connections names of their own. */
+function isFromDrbd9(fields: Fields): boolean {
+  return (fields['conn-name'] ?? ONLY_PEER) !== ONLY_PEER
 }
 
 /**
@@ -204,10 +216,8 @@ function verifyHistory({ kind, fields }: StateEvent): Fields {
   if (isInitialDump && isInSync) return hasNoVerifyMarks
 
   // A disconnect ends the effect of a verify on DRBD 9, but 8.4 keeps the blocks that it marked.
-  // Only DRBD 9 gives its connections names of their own.
-  const isDrbd9 = (fields['conn-name'] ?? ONLY_PEER) !== ONLY_PEER
   const isDisconnected = fields.replication === 'Off'
-  return isDisconnected && (isInSync || isDrbd9) ? hasNoVerifyMarks : {}
+  return isDisconnected && (isInSync || isFromDrbd9(fields)) ? hasNoVerifyMarks : {}
 }
 
 /**
@@ -313,6 +323,7 @@ function buildPeer(connection: Fields, peerDevice: Fields): KernelPeer {
     mayLackLocalWrites: peerDevice['local-writes'] !== 'no',
     ...(resyncCheck && { resyncCheck }),
     hadDisklessWriter: peerDevice['had-diskless-writer'] === 'yes',
+    ...(peerDevice['dropped-marks'] === 'yes' && { hasDroppedMarks: true }),
   }
 }
 
