@@ -2,7 +2,7 @@
  * Recomputes a simulated DRBD volume after any change: connections, outdated data, quorum, resyncs
  * and pending writes.
  */
-import { KeelsonError } from '@keelson/shared/errors'
+import { assert, KeelsonError } from '@keelson/shared/errors'
 import { type DesiredPeer, isRefusedPeer } from '@keelson/shared/model'
 import { QUORUM_OFF } from '../quorum-setting.ts'
 import { freezeAtLoss, resendFrozenWrites, thawAtConnect, usesFencing } from './fencing.ts'
@@ -35,6 +35,8 @@ const RETRY_MS = 1_000
 const EVENT_MS = 5
 /** The random part of a link's one-way latency is at most this. */
 const TRAVEL_MS = 2
+/** Far more than the resyncs and writes that can end at one moment. */
+const MAX_ROUNDS = 1_000
 
 export const nodePairKey = (a: string, b: string): string => [a, b].sort().join('|')
 
@@ -68,7 +70,8 @@ export function settleReplicaGroup(fabric: Fabric, group: ReplicaGroup): void {
   }
 
   // Quorum counts UpToDate disks, which change as resyncs begin and end.
-  for (let hasChanged = true; hasChanged; ) {
+  for (let hasChanged = true, rounds = 0; hasChanged; rounds++) {
+    assert(rounds < MAX_ROUNDS, 'the resyncs of the simulated DRBD start each other forever')
     hasChanged = advanceResyncs(fabric, group, resettle)
     updateQuorum(fabric, group)
     hasChanged ||= advanceWrites(fabric, group, resettle)

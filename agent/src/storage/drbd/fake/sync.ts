@@ -327,6 +327,9 @@ function finishSync(group: ReplicaGroup, link: Link): void {
   // The target keeps its disk state and generation until a later resync.
   if (isUnstableResync(group, source, target)) return
 
+  // An empty resync changes nothing while a paused one keeps the target Inconsistent.
+  if (!running && to.generation === from.generation && awaitsBlocks(group, target)) return
+
   to.ancestors.clear()
   for (const ancestor of from.ancestors) to.ancestors.add(ancestor)
   target.hasFailedWrites &&= to.generation === from.generation
@@ -337,6 +340,16 @@ function finishSync(group: ReplicaGroup, link: Link): void {
   for (const other of activeLinks(group, target)) {
     if (other !== link) runSyncHandshake(group, other, { isNewLink: false })
   }
+}
+
+/** Whether a queued resync has blocks to copy to the member. */
+function awaitsBlocks(group: ReplicaGroup, member: Member): boolean {
+  return activeLinks(group, member).some(
+    ({ sync }) =>
+      sync?.target === member &&
+      attachedMetadataOf(sync.source)!.state !== 'Inconsistent' &&
+      dirtyBlockBytes(attachedMetadataOf(sync.source)!.dirt.get(nodeOf(member))) > 0,
+  )
 }
 
 /** Whether the source is a secondary that gets writes from a primary which the target misses. */
