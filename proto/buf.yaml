@@ -8,3 +8,7 @@ breaking:
   use: [FILE]
   # The released files have no go_package. Lint keeps it the same within each package.
   except: [FILE_SAME_GO_PACKAGE]
+  # 0.6.0 removes the methods for held deletions. test/released calls all others of this file.
+  ignore_only:
+    RPC_NO_DELETE: [keelson/v1/cluster.proto]
+    MESSAGE_NO_DELETE: [keelson/v1/cluster.proto]

@@ -29,6 +29,7 @@ const PROBLEM_LABELS: Readonly<Record<string, StatusLabel>> = {
   PoolTooSmall: ['warn', 'Pool too small'],
   VolumeSectorsMixed: ['warn', 'Mixed sector sizes'],
   PoolLocked: ['bad', 'Pool locked'],
+  ForeignVolumes: ['warn', 'Foreign volumes'],
   PoolKeyUnsaved: ['warn', 'Save pool key'],
   HostDeviates: ['warn', 'Deviates'],
   BmcUnusable: ['warn', 'Check fencing'],

@@ -175,7 +175,7 @@ it('a checkpoint of many messages arrives while transactions go on', async () =>
   await rig.clock.run(2_000)
 
   expect(keeper.checkpoints).toBe(2)
-  expect(checkNodeLog(rig.key, 'n1', keeper.disk.read()!).apply()).toEqual(contentOf(rig.disk))
+  expect(checkNodeLog(rig.key, 'n1', keeper.disk.read()!).apply?.()).toEqual(contentOf(rig.disk))
 })
 
 it('a new leader, or a new session, continues a log without a checkpoint', async () => {

@@ -1,8 +1,6 @@
 import { join } from 'node:path'
-import { deriveReplicationKey } from '@keelson/coordinator/auth/authority'
 import { openMemoryStore, writeBackup } from '@keelson/coordinator/store'
 import {
-  archiveKeyOf,
   formatArchiveKey,
   type NodeArchive,
   parseArchiveKey,
@@ -106,7 +104,7 @@ describe('a recovery', () => {
   })
 
   it('refuses a wrong key', async () => {
-    const key = { ...rig.key, secret: flipped(rig.key.secret, 0) }
+    const key = { ...rig.key, secrets: [flipped(rig.key.secrets[0]!, 0)] }
     await expect(rig.replay({ key })).rejects.toMatchObject({ reason: 'wrong-archive-key' })
   })
 
@@ -192,30 +190,10 @@ describe('the key', () => {
     await writeBackup(openMemoryStore(rig.disk.clone()), path, rig.clock)
 
     expect(await readArchiveKeyFromBackup(path)).toEqual(rig.key)
-    expect(parseArchiveKey(`${formatArchiveKey(rig.key)}\n`, 'file')).toEqual(rig.key)
+    const parsed = parseArchiveKey(`${formatArchiveKey(rig.key)}\n`, 'file')
+    expect((await rig.replay({ key: parsed })).summary.clusterId).toBe(rig.key.clusterId)
     expect(() => parseArchiveKey(formatArchiveKey(rig.key).slice(0, -1), 'key.txt')).toThrow(
       'key.txt is not an archive key',
     )
-  })
-
-  it('stays the same when the CA is replaced', async () => {
-    const own = await startRig({ nodes: 0 })
-    const { state } = own.term().pipeline
-    const replicationKey = deriveReplicationKey(state.authority.get('ca')!)
-
-    await own.submit('RotateCa', {
-      next: { certificatePem: 'next', privateKeyPem: 'next', fingerprint: 'next' },
-    })
-    await own.submit('ReissueCertificates', {})
-    await own.submit('RecordBackup', { revision: state.revision })
-    await own.submit('RetireCa', {
-      ignoreNodes: false,
-      pendingClients: [],
-      replicationKey,
-      adminToken: undefined,
-    })
-
-    expect(state.authority.get('ca')?.privateKeyPem).toBe('next')
-    expect(archiveKeyOf(state)).toEqual(own.key)
   })
 })

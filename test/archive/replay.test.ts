@@ -178,7 +178,7 @@ async function runSteps(nodes: number, firstRelease: number, script: readonly St
 
       const log = checkNodeLog(rig.key, keeper.node, bytes)
       const { revision, sequence, term } = log.last.end
-      expect(log.apply()).toEqual(history.get(`${term}/${sequence}/${revision}`))
+      expect(log.apply?.()).toEqual(history.get(`${term}/${sequence}/${revision}`))
       compared++
     }
   }
@@ -205,7 +205,7 @@ async function expectRecoverable(rig: Rig, forms: RecordSchemas): Promise<void> 
   for (const { disk, node } of rig.keepers.filter((one) => pipeline.state.nodes.has(one.node))) {
     const log = disk.read()
     const isKeeper = keepers.some((keeper) => keeper.node === node)
-    expect(log && checkNodeLog(rig.key, node, log).apply()).toEqual(
+    expect(log && checkNodeLog(rig.key, node, log).apply?.()).toEqual(
       isKeeper ? contentOf(rig.disk) : undefined,
     )
   }

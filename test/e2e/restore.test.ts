@@ -17,6 +17,7 @@ describe.each(['etcd', 'the embedded store'])('a cluster on %s', (store) => {
   let endpoint: string | undefined
   let revoked: string
   let device: string
+  const agents: Program[] = []
 
   async function ask(line: string) {
     const ran = await cluster.keelson(...line.split(' '), '-o', 'json')
@@ -55,6 +56,27 @@ describe.each(['etcd', 'the embedded store'])('a cluster on %s', (store) => {
     )
   }
 
+  /** Copies the store of a stopped coordinator. The result puts that copy back, as by hand. */
+  async function snapshotStore(): Promise<() => Promise<void>> {
+    const [own, copy] = [join(cluster.dataOf(0), 'store'), cluster.path('snapshot')]
+    const etcd = (method: string, body: object): Promise<Response> =>
+      fetch(`http://${endpoint}/v3/kv/${method}`, { method: 'POST', body: JSON.stringify(body) })
+
+    if (!endpoint) await cp(own, copy, { recursive: true })
+
+    const range = endpoint && (await etcd('range', { key: 'AA==', range_end: 'AA==' }))
+    const { kvs = [] } = (range ? await range.json() : {}) as { kvs?: Record<string, string>[] }
+
+    return async () => {
+      await loseStore()
+      if (!endpoint) await cp(copy, own, { recursive: true })
+
+      for (const { key, value } of kvs.filter(({ lease }) => !lease)) {
+        await etcd('put', { key, value })
+      }
+    }
+  }
+
   async function start(): Promise<void> {
     coordinator = cluster.startCoordinator()
 
@@ -81,6 +103,7 @@ describe.each(['etcd', 'the embedded store'])('a cluster on %s', (store) => {
     for (const node of NODES) {
       const agent = cluster.startAgent(node, `--data=${cluster.path(node)}`)
       stack.defer(() => agent.stop().then(() => undefined))
+      agents.push(agent)
     }
 
     await cluster.untilOnline(NODES.length)
@@ -162,5 +185,50 @@ describe.each(['etcd', 'the embedded store'])('a cluster on %s', (store) => {
 
     await start()
     await ask('tenant show late')
+  })
+
+  it('refuses changes and deleted tokens after a rollback by hand, before any node connects', async () => {
+    const { token, userToken } = await ask('cluster token create --user mallory --role admin')
+    revoked = token
+    await coordinator.stop()
+    const rollBack = await snapshotStore()
+    await start()
+    await ask(`cluster token delete ${userToken.id}`)
+    await ask('tenant create newest')
+    await ask('cluster verify')
+
+    await rollBack()
+    for (const agent of agents) agent.setPaused(true)
+
+    try {
+      coordinator = cluster.startCoordinator()
+      await untilAccepted('tenant list')
+      expect((await asRevoked()).stderr).toContain('the store was rolled back')
+      expect((await cluster.keelson('tenant', 'create', 'early')).stderr).toContain('on hold')
+    } finally {
+      for (const agent of agents) agent.setPaused(false)
+    }
+
+    await coordinator.stop()
+    expect(await restore(`${ARCHIVES} --archive-key @key`)).toMatchObject({ code: 0 })
+    await start()
+    await ask('tenant show newest')
+    await untilAccepted('tenant create early')
+    expect((await asRevoked()).stderr).toMatch(/token/)
+  })
+
+  it('needs the key that a CA rotation has saved, and says so to an older one', async () => {
+    await ask('cluster ca rotate')
+    await ask('tenant create rotated')
+    await loseStore()
+
+    for (const old of ['@backup', '--archive-key @key']) {
+      expect(await refusal(`${ARCHIVES} ${old}`)).toContain('each CA rotation replaces the key')
+    }
+
+    const saved = (await readdir(cluster.directory)).find((name) => /^archive-.*key$/.test(name))
+    expect(await restore(`${ARCHIVES} @backup --archive-key @${saved}`)).toMatchObject({ code: 0 })
+    await start()
+    await ask('tenant show rotated')
   })
 })

@@ -221,8 +221,6 @@ export const QUESTIONS: Readonly<Record<string, object | ((answers: Answers) => 
   StartCluster: { dryRun },
   GetDifferences: {},
   AcceptDifferences: { offNodes: [], dryRun },
-  ListHeldDeletions: {},
-  ConfirmHeldDeletions: { subject: 'volume/missing', dryRun },
   RotateCa: { dryRun: true },
   RetireCa: { dryRun: true },
   RevokeNodeCertificate: { node: 'missing', dryRun: true },

@@ -40,6 +40,9 @@ const versions = (await readdir(import.meta.dirname, { withFileTypes: true }))
 /** Times that are left out when they are less than a millisecond. */
 const BRIEF = /(startMs|lastDurationMs) /
 
+/** The changelog has their upgrade step. */
+const REMOVED_METHODS = ['ListHeldDeletions', 'ConfirmHeldDeletions']
+
 /** Fields that the recorded cluster leaves empty once its volumes have schema version 27. */
 const EMPTIED_BY_SCHEMA_27 = [
   // A tiebreaker on an offline node no longer degrades a volume.
@@ -157,7 +160,7 @@ describe.each(versions)('the data written by version %s', (version) => {
     const now = await askAll(served)
     for (const [call, answer] of Object.entries(then)) {
       // What was refused may work by now.
-      if ('refused' in answer) continue
+      if ('refused' in answer || REMOVED_METHODS.includes(call)) continue
 
       const shape = shapeOf(now[call])
       const lost = [...shapeOf(answer)].filter(

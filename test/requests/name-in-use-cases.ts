@@ -196,7 +196,7 @@ export const OTHER_METHODS: Readonly<Record<string, string>> = {
     ReinstallVirtualMachine RescueVirtualMachine RollbackSnapshot RollbackVirtualMachine`,
   'acts on existing objects, and captures no data': `
     AcceptDifferences
-    AddReplica AdoptDisk ApplyRebalance AttachVolume CancelOperation ConfirmHeldDeletions
+    AddReplica AdoptDisk ApplyRebalance AttachVolume CancelOperation
     ConfirmNodeOff DetachVolume DrainDisk DrainNode ForgetCoordinator GrantQuota LocateDisk
     MigrateVolume MoveReplica MoveVirtualMachine PauseRebalance PowerVirtualMachine
     ProtectVirtualMachine ProtectVolume RemoveReplica ResetVirtualMachinePassword ResizeVolume

@@ -381,9 +381,6 @@ it('every API field that is named after a tenant-owned kind is declared for tena
   }
 
   expect(undeclared.sort()).toEqual([
-    // A confirmation repeats the listed ID, because a short name could select another volume.
-    'ConfirmHeldDeletionsRequest.subject',
-    'HeldDeletion.subject',
     'MachineReadings.foreignMachines',
     'NetworkSpec.physicalNetwork',
     'StateDifference.subject',

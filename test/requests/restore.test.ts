@@ -2,6 +2,7 @@
 import type { DifferenceReport } from '@keelson/shared/model'
 import { expect, it } from 'vitest'
 import { restoredWithoutLog } from '../../coordinator/src/kinds/index.ts'
+import type { TestAgent } from './agent.ts'
 import { type Records, startCluster, type TestCluster } from './cluster.ts'
 import { createRoutedVm, EXTERNAL, network, nic, REMOTE_CLASS, vm } from './examples.ts'
 import { acceptDifferences, restoreBackup } from './restored.ts'
@@ -247,4 +248,88 @@ it.each([
 ])('with keepsTokens %s, a restore stores a token as %s', (keepsTokens, expected) => {
   const edit = restoredWithoutLog({ keepsTokens })
   expect([edit('userToken/a', 'text'), edit('joinToken/b', 'text')]).toEqual([expected, expected])
+})
+
+async function expectRevoked({ term }: TestCluster, agent: TestAgent): Promise<void> {
+  await expect(agent.connect(term())).rejects.toThrow('was revoked')
+  agent.disconnect()
+}
+
+const revoke = ({ term }: TestCluster, node: string) =>
+  term().pipeline.submit(term().admission.plain('RevokeNodeCertificate', 'user/test', { node }))
+
+it.each([
+  { how: 'restored', restore: restoreBackup, isDeleted: false },
+  { how: 'restored', restore: restoreBackup, isDeleted: true },
+  {
+    how: 'rolled back',
+    restore: (cluster: TestCluster, backup: Records) => cluster.restart(backup),
+    isDeleted: false,
+  },
+])(
+  'a state that was $how refuses a node that was revoked later (deleted: $isDeleted)',
+  async ({ isDeleted, restore }) => {
+    await using cluster = await startCluster()
+    const [thief, ...others] = cluster.agents
+    const backup = await cluster.records()
+    await revoke(cluster, 'n0')
+    await cluster.wait(20)
+
+    if (isDeleted) {
+      await cluster.call('ConfirmNodeOff', { name: 'n0', reason: 'unplugged' })
+      await cluster.call('DeleteNode', { name: 'n0', lost: true })
+      await cluster.wait(5)
+      expect(cluster.state.nodes.has('n0')).toBe(false)
+    }
+
+    // It is the first to connect.
+    await restore(cluster, backup)
+    await thief!.connect(cluster.term())
+    await cluster.connect(others)
+    expect(thief!.isConnected()).toBe(false)
+    await expectRevoked(cluster, thief!)
+
+    await cluster.call('AcceptDifferences', { offNodes: ['n0'] })
+    await cluster.connect(others)
+    await expectRevoked(cluster, thief!)
+    await createTenant(cluster)
+  },
+)
+
+it('lets no node revoke another, or void the tokens, with what it has made up', async () => {
+  await using cluster = await startCluster()
+  await cluster.call('CreateUserToken', { user: 'ada', role: 'ROLE_VIEWER' })
+  const { uid } = cluster.state.nodes.get('n0')!.meta
+  const revocations = `seal ${JSON.stringify([{ uid, generation: 1 }])}`
+  const ledgerPosition = { term: 'invented', sequence: 1e9, seal: 'x', revocations }
+  await cluster.agents[3]!.connect(cluster.term(), { ledgerPosition })
+
+  await cluster.agents[0]!.connect(cluster.term())
+  expect(await usersOf(cluster)).toContain('ada')
+})
+
+async function usersOf({ call }: TestCluster): Promise<readonly string[]> {
+  const { userTokens } = (await call('ListUserTokens', {})) as { userTokens: { user: string }[] }
+  return userTokens.map(({ user }) => user)
+}
+
+it.each([
+  ['drops the tokens of a state that a node shows to be rolled back', true, ['bob']],
+  ['keeps those of a backup that was restored with its tokens', false, ['ada', 'bob']],
+])('%s', async (_, isSilent, expected) => {
+  await using cluster = await startCluster()
+
+  for (let count = 0; count < 130; count++) {
+    await cluster.submit('CreateUserToken', { user: 'ada', role: 'ROLE_VIEWER' })
+  }
+
+  const backup = await backUp(cluster)
+  await move(cluster, 'n1')
+  await (isSilent ? cluster.restart(backup) : restoreBackup(cluster, backup))
+  await cluster.connect(cluster.agents.slice(0, 1))
+
+  // The nodes that connect later tell nothing new.
+  await cluster.call('CreateUserToken', { user: 'bob', role: 'ROLE_VIEWER' })
+  await cluster.connect()
+  expect([...new Set(await usersOf(cluster))].sort()).toEqual(expected)
 })

@@ -82,8 +82,10 @@ function createDurabilityCheck(world: World): (history: WriteHistory) => void {
     if (known?.writes === writes && known.hosts === hosts && known.copies.every(isUnchanged)) return
 
     const copies = copiesOf(history, hosts)
-    // A restored cluster state can create a volume again that the administrator has deleted.
-    if (copies.length === 0 && [...history.uids].every((uid) => journal.deletable.has(uid))) {
+
+    // A state that was restored without a log can create a volume again that has been deleted.
+    const isGone = world.diskBeforeRestore !== undefined && copies.length === 0
+    if (isGone && [...history.uids].every((uid) => journal.deletable.has(uid))) {
       history.acknowledged.clear()
     }
 

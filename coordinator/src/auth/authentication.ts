@@ -3,14 +3,19 @@ import { KeelsonError } from '@keelson/shared/errors'
 import { parseUserToken, secretMatches, type UserIdentity } from '@keelson/shared/pki'
 import type { Clock } from '@keelson/shared/runtime'
 import type { Term } from '../api/index.ts'
-import { isEndedOidcSession, oidcProviderOf, type StateView } from '../state/index.ts'
+import {
+  isClusterOnHold,
+  isEndedOidcSession,
+  oidcProviderOf,
+  type StateView,
+} from '../state/index.ts'
 
 /** The user behind a token; raises UNAUTHENTICATED if there is none, or none any more. */
 export function authenticate({ pipeline }: Term, clock: Clock, text: string): UserIdentity {
   // Made only when needed: every call comes through here, and an error keeps its stack.
   const refused = () =>
     new KeelsonError('UNAUTHENTICATED', 'the token is not known, or has expired', {
-      details: oidcProviderOf(pipeline.state) ? ['to sign in, run: keelson login'] : [],
+      details: adviceWithoutToken(pipeline.state),
     })
 
   let id: string
@@ -32,6 +37,17 @@ export function authenticate({ pipeline }: Term, clock: Clock, text: string): Us
   if (tenant === undefined) return { kind: 'user', name: user, role }
   if (!isOfPresentTenant(pipeline.state, tenant, token.createdAt)) throw refused()
   return { kind: 'user', name: user, role, tenant }
+}
+
+function adviceWithoutToken(state: StateView): readonly string[] {
+  if (state.cluster.get('info')?.rolledBackAt !== undefined && isClusterOnHold(state)) {
+    return [
+      'the store was rolled back, which makes all tokens invalid; keelson cluster restore undoes that',
+      "a new admin token is in the leader's --cli-context file, such as /var/lib/keelson/config.yaml",
+    ]
+  }
+
+  return oidcProviderOf(state) ? ['to sign in, run: keelson login'] : []
 }
 
 /** A token ends with its tenant: one of the same name that is made later is another's. */

@@ -5,6 +5,7 @@
  *   cluster-id  the cluster's ID, so that a missing store is not mistaken for a new cluster
  *   store/      the embedded store; also holds the certificate authority
  *   store-location.json  the store that the coordinator uses
+ *   last-revision.json   how far that store has come
  */
 import { existsSync } from 'node:fs'
 import { chmod, mkdir, readFile, rename } from 'node:fs/promises'

@@ -45,8 +45,8 @@ export interface RestoreOrder {
 /** The archives to roll forward from; see `ReplayOptions`. */
 export interface ArchiveOrder {
   readonly directories: readonly string[]
-  /** A key or a backup; absent takes the key from the backup that is restored. */
-  readonly keyFile: string | undefined
+  /** Keys or backups, which are tried in turn before the backup that is restored. */
+  readonly keyFiles: readonly string[] | undefined
   readonly confirmedOff: readonly string[] | undefined
   readonly ignored: readonly string[] | undefined
   readonly follow: string | undefined
@@ -195,7 +195,11 @@ function program() {
     .option('--check', 'check state consistency after every transaction (slow)')
     .optionsGroup('Flags of restore:')
     .option('--archive <DIR>', "copy of a node's archive directory; may be repeated", repeated)
-    .option('--archive-key <FILE>', 'archive key, or any backup of the cluster')
+    .option(
+      '--archive-key <FILE>',
+      'archive key, or a backup that has it; may be repeated',
+      repeated,
+    )
     .option('--off <NODE>', 'confirm that a node without an --archive is powered off', repeated)
     .option('--ignore-archive <NODE>', "do not read this node's damaged archive", repeated)
     .option('--follow <NODE>', 'node whose history to keep, if the archives have diverged')
@@ -280,10 +284,10 @@ export function parseInvocation(args: readonly string[], env: NodeJS.ProcessEnv 
 }
 
 function restoreOrder(values: Flags, dataDirectory: string, files: string[]): RestoreOrder {
-  const { archive: directories, archiveKey: keyFile, follow } = values
+  const { archive: directories, archiveKey: keyFiles, follow } = values
   const [file] = files
   const hasTarget = hasTargetFlag(values)
-  const needsBackup = hasTarget || !directories || !keyFile
+  const needsBackup = hasTarget || !directories || !keyFiles
   if (files.length > 1 || (needsBackup && file === undefined)) {
     const expected = hasTarget
       ? 'one backup ID, or "latest"'
@@ -292,7 +296,7 @@ function restoreOrder(values: Flags, dataDirectory: string, files: string[]): Re
     throw new KeelsonError('INVALID_ARGUMENT', `restore takes ${expected}`)
   }
 
-  const choices = { keyFile, confirmedOff: values.off, ignored: values.ignoreArchive, follow }
+  const choices = { keyFiles, confirmedOff: values.off, ignored: values.ignoreArchive, follow }
   if (!directories && Object.values(choices).some(Boolean)) {
     const flags = '--archive-key, --off, --ignore-archive and --follow'
     throw new KeelsonError('INVALID_ARGUMENT', `${flags} need --archive`)

@@ -3,7 +3,8 @@
 import { join } from 'node:path'
 import type { KeelsonError } from '@keelson/shared/errors'
 import { createAuthority } from '@keelson/shared/pki'
-import { type Clock, sleep } from '@keelson/shared/runtime'
+import { type Clock, createSerialQueue, sleep } from '@keelson/shared/runtime'
+import type { Term } from '../api/index.ts'
 import { createPlacementWorker } from '../placement-worker/index.ts'
 import type { StateView } from '../state/index.ts'
 import { openUploads } from '../store/uploads/index.ts'
@@ -13,8 +14,10 @@ import { writeAdminContext, writeAdminContextAsStandby } from './admin-context.t
 import type { CoordinatorDeps } from './dependencies.ts'
 import { type CoordinatorEndpoints, openEndpoints } from './endpoints.ts'
 import type { LastKnownTerm } from './last-known-state.ts'
+import { openLastRevision } from './last-revision.ts'
 import { startLeaderHandover } from './leader-handover.ts'
 import { createTermSelector } from './listener.ts'
+import { startRollbackLoop } from './rollback-loop.ts'
 import { createStoreOpener } from './store-opener.ts'
 import { DEFAULT_LIMITS, runInTerm, startTerms, type Terms } from './terms.ts'
 
@@ -45,6 +48,7 @@ export async function startCoordinator(deps: CoordinatorDeps): Promise<Coordinat
   const readings = createMetricsHistory(join(data.path, 'readings'), rng)
   const aside = createPlacementWorker()
   const { ask } = aside
+  const lastRevision = await openLastRevision(data.path, clock)
   const starting = startTerms({
     clock,
     rng,
@@ -56,6 +60,7 @@ export async function startCoordinator(deps: CoordinatorDeps): Promise<Coordinat
     readings,
     uploads: openUploads(join(data.path, 'images')),
     isScraped: scrapes.isScraped,
+    isRolledBack: lastRevision.isRolledBack,
     signal: given.signal,
     openStore: async (signal) => commits.watch(await open(signal)),
     createAuthority: (clusterId) =>
@@ -63,6 +68,15 @@ export async function startCoordinator(deps: CoordinatorDeps): Promise<Coordinat
     onServing: (serving) => front?.health.set(serving),
     onOutdated: outdated.resolve,
   })
+
+  const term = (): Term | undefined => (terms?.isLeading() ? terms.current() : undefined)
+
+  // Each write may create a token, so they take turns.
+  const inTurn = createSerialQueue()
+  const renewAdminContext = (leading: Term): Promise<void> =>
+    inTurn(() => writeAdminContext(leading, deps, front!))
+
+  const rollbacks = startRollbackLoop(deps, { lastRevision, recall, renewAdminContext, term })
 
   try {
     const state = await firstState(starting, recall, clock)
@@ -80,7 +94,7 @@ export async function startCoordinator(deps: CoordinatorDeps): Promise<Coordinat
         recall,
         register,
         noteScrape: scrapes.noteScrape,
-        term: () => (terms?.isLeading() ? terms.current() : undefined),
+        term,
       },
     )
 
@@ -92,7 +106,7 @@ export async function startCoordinator(deps: CoordinatorDeps): Promise<Coordinat
     opened.health.set(started.isLeading())
     opened.noteStart(clock.now() - (turnAt() ?? deps.startedAt))
 
-    const written = runInTerm(started, clock, (term) => writeAdminContext(term, deps, opened))
+    const written = runInTerm(started, clock, renewAdminContext)
 
     // If the first term ends too early, this coordinator may stay a standby.
     const recallAsStandby: LastKnownTerm = () => (started.isLeading() ? undefined : recall())
@@ -105,7 +119,7 @@ export async function startCoordinator(deps: CoordinatorDeps): Promise<Coordinat
       outdated: outdated.promise,
       async stop() {
         aside.close()
-        await Promise.all([handover?.stop(), opened.close()])
+        await Promise.all([handover?.stop(), rollbacks.stop(), opened.close()])
         await started.stop()
         await data.close()
       },
@@ -113,6 +127,7 @@ export async function startCoordinator(deps: CoordinatorDeps): Promise<Coordinat
   } catch (error) {
     given.abort(error)
     aside.close()
+    await rollbacks.stop()
     await front?.close()
     await starting.then(
       (started) => started.stop(),

@@ -126,21 +126,31 @@ async function readBackup(
 
 /** Undefined if no node has an archive, and the backup can stand in. */
 async function replayIfAny(
-  { directories, keyFile, ...choices }: ArchiveOrder,
+  { directories, keyFiles = [], ...choices }: ArchiveOrder,
   backup: Backup | undefined,
 ): Promise<Replay | undefined> {
-  const key = await readKey(keyFile ?? backup!.info.path)
-  if (backup && backup.clusterId !== key.clusterId) {
-    const problem = `the backup is of cluster ${backup.clusterId}, but the key is of ${key.clusterId}`
-    throw new KeelsonError('FAILED_PRECONDITION', problem)
-  }
-
   const archives = await Promise.all(directories.map(readArchiveDirectory))
-  try {
-    return await replayArchives({ key, archives, ...choices, clock: systemClock, rng: systemRng })
-  } catch (error) {
-    if (backup && KeelsonError.from(error).reason === 'no-archive') return undefined
-    throw error
+  const sources = [...keyFiles, ...(backup ? [backup.info.path] : [])]
+  const secrets: Buffer[] = []
+
+  // Some may predate a CA rotation. A later one is read only if needed, so it may be damaged.
+  for (let index = 0; ; index++) {
+    const { clusterId, secrets: own } = await readKey(sources[index]!)
+    if (backup && backup.clusterId !== clusterId) {
+      const problem = `the backup is of cluster ${backup.clusterId}, but the key is of ${clusterId}`
+      throw new KeelsonError('FAILED_PRECONDITION', problem)
+    }
+
+    secrets.push(...own)
+
+    try {
+      const key = { clusterId, secrets }
+      return await replayArchives({ key, archives, ...choices, clock: systemClock, rng: systemRng })
+    } catch (error) {
+      const { reason } = KeelsonError.from(error)
+      if (backup && reason === 'no-archive') return undefined
+      if (reason !== 'wrong-archive-key' || index === sources.length - 1) throw error
+    }
   }
 }
 

@@ -10,7 +10,7 @@ import { backoffMs, type Clock, type Rng, sleep } from '@keelson/shared/runtime'
 import type { CurrentTerm, Term } from '../api/index.ts'
 import { createLayerConnections } from '../api/kubernetes-client/index.ts'
 import { startControllers } from '../controllers/index.ts'
-import type { Admission } from '../kinds/index.ts'
+import { type Admission, planRollback } from '../kinds/index.ts'
 import {
   type ArchiveLimits,
   type Archiver,
@@ -26,6 +26,7 @@ import {
   type ClusterState,
   RECORD_SCHEMAS,
   type RecordSchemas,
+  type StateView,
   storedSchemaVersions,
 } from '../state/index.ts'
 import {
@@ -101,6 +102,8 @@ export interface TermsOptions {
   openStore(signal: AbortSignal): Promise<TermStore>
   /** Makes the authority of a new cluster; called only for an empty store. */
   createAuthority(clusterId: string): Promise<CaRecord>
+  /** Whether this coordinator has seen a later state than the one that a term begins with. */
+  isRolledBack?(state: StateView): boolean
   /** Ends the wait for the first term. */
   readonly signal?: AbortSignal
   /** Called as a term begins to serve, and as it ends. */
@@ -286,7 +289,13 @@ async function startTerm(
     pipeline.feed.subscribe(() => catchUpFleetView(state))
     if (!state.cluster.has('info')) await createCluster(options, pipeline, admission)
 
+    const isRolledBack = options.isRolledBack?.(state)
     await raiseSchema(pipeline, admission, store)
+
+    // This precedes every call and session, so nothing is decided on the old state.
+    for (const step of isRolledBack ? planRollback(state, 'coordinator') : []) {
+      await pipeline.submit(admission.plain('NoteRollback', START_ACTOR, step))
+    }
 
     lost?.throwIfAborted()
     archive = startArchiver({ pipeline, store, clock, limits: limits.archive })

@@ -20,6 +20,8 @@ export interface NodeRecord extends Node {
   readonly givenUp?: readonly Position[]
   /** Lower DRBD minors may belong to foreign data. */
   readonly lowestDrbdMinor?: number
+  /** The names of the devices that an acceptance has left behind on it. */
+  readonly foreignNames?: readonly string[]
   /** Only 0.5.0 wrote this, while it held deletions after a restore. */
   readonly protectedData?: readonly string[]
   /** Only 0.5.0 wrote this, for guests that a restored state lacked. */

@@ -47,6 +47,10 @@ export interface ClusterInfo {
   readonly choosesPlainText?: true
   /** When a planned shutdown began; absent while the cluster runs. */
   readonly shutDownAt?: number
+  /** When a coordinator last noticed that the store had been rolled back. */
+  readonly rolledBackAt?: number
+  /** The nodes that were deleted last, so that a restore of an older state cannot let them in. */
+  readonly deletedNodes?: readonly { readonly uid: string; readonly deletedAt: number }[]
   /** The setting `vm.failover-after`; absent if it was never changed. */
   readonly failover?: {
     readonly afterMs: number
@@ -83,6 +87,8 @@ export interface CaRecord {
     readonly fingerprint: string
     /** HMAC key of the DRBD shared secrets, in hex. It outlives every CA. */
     readonly replicationKey: string
+    /** See `NextCa`. */
+    readonly archiveSecret?: string
   }
 }
 
@@ -93,7 +99,12 @@ export interface NextCa {
   readonly fingerprint: string
   readonly stage: 'Trusting' | 'Reissuing'
   readonly startedAt: number
+  /** Encrypts the archive from the start of the rotation on, in hex. The caller has chosen it. */
+  readonly archiveSecret?: string
 }
+
+/** Before this schema version, a CA rotation leaves the key of the archive as it is. */
+export const FIRST_SCHEMA_WITH_KEY_ROTATION = 29
 
 /** What a node proves itself with when it enrolls again; only the hash is kept. */
 export interface HostKey {

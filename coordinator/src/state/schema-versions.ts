@@ -211,6 +211,7 @@ const CHANGES_BY_VERSION: Readonly<Record<number, SchemaChange>> = {
     },
   },
   28: { adds: ['position', 'terms'] },
+  29: { adds: [] },
 }
 
 const NEWEST = Math.max(...Object.keys(CHANGES_BY_VERSION).map(Number))

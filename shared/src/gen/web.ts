@@ -697,16 +697,6 @@ export const acceptDifferences: Method<{ readonly offNodes?: readonly string[]; 
   answer: () => AcceptDifferencesResponseShape,
 }
 
-export const listHeldDeletions: Method<object, ListHeldDeletionsResponse> = {
-  path: '/keelson.v1.ClusterService/ListHeldDeletions',
-  answer: () => ListHeldDeletionsResponseShape,
-}
-
-export const confirmHeldDeletions: Method<{ readonly subject?: string; readonly node?: string; readonly dryRun?: boolean }, ConfirmHeldDeletionsResponse> = {
-  path: '/keelson.v1.ClusterService/ConfirmHeldDeletions',
-  answer: () => ConfirmHeldDeletionsResponseShape,
-}
-
 export const verifyCluster: Method<object, VerifyClusterResponse> = {
   path: '/keelson.v1.ClusterService/VerifyCluster',
   answer: () => VerifyClusterResponseShape,
@@ -752,7 +742,7 @@ export const getCaStatus: Method<object, GetCaStatusResponse> = {
   answer: () => GetCaStatusResponseShape,
 }
 
-export const rotateCa: Method<{ readonly dryRun?: boolean }, RotateCaResponse> = {
+export const rotateCa: Method<{ readonly dryRun?: boolean; readonly archiveSecret?: string }, RotateCaResponse> = {
   path: '/keelson.v1.ClusterService/RotateCa',
   answer: () => RotateCaResponseShape,
 }
@@ -2126,14 +2116,6 @@ export interface GetDifferencesResponse {
 
 export interface AcceptDifferencesResponse {
   readonly report?: model.DifferenceReport
-}
-
-export interface ListHeldDeletionsResponse {
-  readonly deletions: readonly model.HeldDeletion[]
-}
-
-export interface ConfirmHeldDeletionsResponse {
-  readonly deletions: readonly model.HeldDeletion[]
 }
 
 export interface VerifyClusterResponse {
@@ -5214,20 +5196,6 @@ const StateDifferenceShape: Shape = {
 
 const AcceptDifferencesResponseShape: Shape = {
   report: { maybe: () => DifferenceReportShape },
-}
-
-const ListHeldDeletionsResponseShape: Shape = {
-  deletions: [() => HeldDeletionShape],
-}
-
-const HeldDeletionShape: Shape = {
-  subject: '',
-  node: '',
-  action: '',
-}
-
-const ConfirmHeldDeletionsResponseShape: Shape = {
-  deletions: [() => HeldDeletionShape],
 }
 
 const VerifyClusterResponseShape: Shape = {

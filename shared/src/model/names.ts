@@ -61,9 +61,14 @@ export function migrationNames(uid: string): {
   return { storageName: `migrated-${id}`, temporaryVolume: `migration-${id}` }
 }
 
-/** Whether it is the name of a migrated volume's storage. */
+/** The name of the storage of a new volume with this UID, whose own name foreign data has. */
+export function substituteStorageName(uid: string): string {
+  return `renamed-${uid.slice(0, 8)}${uid.slice(-8)}`
+}
+
+/** Whether the name is from `migrationNames` or `substituteStorageName`. */
 export function isStorageName(name: string): boolean {
-  return /^migrated-[\da-f]{16}$/.test(name)
+  return /^(migrated|renamed)-[\da-f]{16}$/.test(name)
 }
 
 /** A host name as a node's name: "Rack1_N2.example" is "rack1-n2-example"; may be empty. */

@@ -29,7 +29,7 @@ import type {
 import type { HardwareSection } from './hardware/index.ts'
 
 /** A transaction in the history of a cluster. */
-export type Position = Omit<SealedPosition, 'seal'>
+export type Position = Pick<SealedPosition, 'sequence' | 'term'>
 
 /** From agent to coordinator. */
 export type AgentMessage =

@@ -3,7 +3,7 @@
  * accepts the differences. No data may be lost, and what the report leaves alone must work.
  */
 import { updateVirtualMachineCommand } from '@keelson/coordinator/kinds'
-import { contentUidOf, type Operation, subjectName } from '@keelson/shared/model'
+import { contentUidOf } from '@keelson/shared/model'
 import { sleep } from '@keelson/shared/runtime'
 import { ACTOR } from '../admin.ts'
 import { volumesOn } from '../devices.ts'
@@ -95,12 +95,6 @@ function findProblems(run: Run): string[] {
     .filter(({ name, uid }) => state.virtualMachines.get(name)?.meta.uid !== uid)
     .map(({ name }) => `unmanaged guest: ${name} still runs`)
 
-  // A new volume fails on a node whose foreign data has its name.
-  const lacksName = (operation: Operation): boolean =>
-    state.volumes
-      .get(`${subjectName(operation)}-root`)
-      ?.status.replicas.some(({ message }) => message.includes('is still the name of')) ?? false
-
   // What waits for a destroyed node ends with its deletion, which comes later.
   if (run.destroyedNode) return unknown
 
@@ -111,7 +105,6 @@ function findProblems(run: Run): string[] {
       .map((name) => `VM down: ${name} is ${state.virtualMachines.get(name)!.status.phase}`),
     ...state
       .runningOperations()
-      .filter((operation) => !lacksName(operation))
       .map(
         ({ kind, subject, waiting }) =>
           `operation hangs: ${kind} of ${subject} needs ${waiting?.reason}`,

@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest'
 import { loseStore } from '../recovery.ts'
 import { runScenario, type Scenario } from '../scenario.ts'
+import { ATTACH, expectNoWrites, postponeHealing, untilWritten } from './steps.ts'
 
 /** Returns once a coordinator serves the recovered state. */
 async function recover({ complete, until, world }: Scenario, lost: ReturnType<typeof loseStore>) {
@@ -106,4 +107,65 @@ it('lets a VM of three replicas write on without a missing keeper that was not i
 
     await wait(60_000)
     expect(isWriting('web')).toBe(true)
+  }))
+
+/** Destroys nodes with the store. The volume must then wait for consent before n1 writes to it. */
+async function expectWaitAfterLosing(scenario: Scenario, destroyed: readonly string[]) {
+  const { attempt, faults, run, wait } = scenario
+  const lost = loseStore(scenario)
+  for (const node of destroyed) faults.destroy(node)
+  faults.repair((nodes) => nodes.length > 0)
+  await recover(scenario, lost)
+  await wait(30_000)
+
+  const [node = ''] = destroyed
+  await run('ConfirmNodeOff', { node, why: 'it has burnt' })
+  await attempt('DetachVolume', { volume: 'v', node })
+  await attempt('AttachVolume', { ...ATTACH, node: 'n1' })
+  await expectNoWrites(scenario, 90_000)
+  expect(await attempt('LoseNode', { node, acceptDataLoss: false })).toBeDefined()
+
+  await run('LoseNode', { node, acceptDataLoss: true })
+  await wait(10_000)
+  await attempt('AttachVolume', { ...ATTACH, node: 'n1' })
+  await untilWritten(scenario)
+}
+
+it('waits for a missing keeper that has taken over three replicas while DRBD was connected', () =>
+  runScenario({}, async (scenario) => {
+    const { createVolume, faults, run, wait } = scenario
+    await postponeHealing(scenario)
+    await createVolume('v', { replicas: 3 })
+    await wait(5_000)
+
+    faults.cutControl('n1')
+    faults.cutControl('n2')
+    await wait(20_000)
+    await run('AttachVolume', { ...ATTACH, node: 'n3' })
+    await untilWritten(scenario)
+
+    faults.cutReplication('n3')
+    await wait(20_000)
+    await untilWritten(scenario)
+    await expectWaitAfterLosing(scenario, ['n3'])
+  }))
+
+it('waits for a node without an archive whose grant only a missing keeper had', () =>
+  runScenario({ nodes: 6 }, async (scenario) => {
+    const { createVolume, faults, run, wait, world } = scenario
+    await postponeHealing(scenario)
+    await wait(20_000)
+    const writer = world.hosts.find(({ archive }) => !archive.read())!.name
+    await createVolume('v', { replicas: 2, nodes: ['n1', writer] })
+    await run('AttachVolume', { ...ATTACH, node: writer })
+    await wait(5_000)
+
+    for (const { name } of world.hosts) {
+      if (name !== writer && name !== 'n2') faults.cutControl(name)
+    }
+
+    faults.cutReplication(writer)
+    await wait(20_000)
+    await untilWritten(scenario)
+    await expectWaitAfterLosing(scenario, [writer, 'n2'])
   }))

@@ -102,6 +102,24 @@ it('shuts a newer VM down, keeps its disk, and creates other volumes beside it',
     await createVolume('v', { replicas: 3 })
   }))
 
+it('creates a VM under the name of foreign data at once after the acceptance, and again later', () =>
+  runScenario({}, async (scenario) => {
+    const { complete, createVm, faults, run, state, until, wait, world } = scenario
+    const backup = world.disk.clone()
+    await createVm('web', 3)
+    const { uid } = state().volumes.get('web-root')!.meta
+
+    faults.restore(backup)
+    await wait(15_000)
+    expect(await complete(accept(scenario))).toBeUndefined()
+    await createVm('web', 3)
+
+    await run('DeleteVirtualMachine', { name: 'web' } as never)
+    await until(() => state().volumes.size === 0)
+    await createVm('web', 2)
+    expect(holdersOf(scenario, uid)).toHaveLength(3)
+  }))
+
 it.each([1, 2])('creates no empty replica for a restored move of %d replicas', (replicas) =>
   runScenario({ nodes: 4 }, async (scenario) => {
     const { createVolume, faults, run, state, until, wait, world } = scenario

@@ -70,8 +70,8 @@ const exportKey = defineVerb({
   name: 'export',
   summary: 'print the key of the archive',
   description:
-    'With the key, cluster restore recovers the cluster state from the nodes. It never changes, ' +
-    'and is as secret as a backup. Every backup of the cluster state contains it too.',
+    'With the key, cluster restore recovers the cluster state from the nodes. It is as secret ' +
+    'as a backup, which contains it too. A CA rotation replaces it.',
   examples: ['cluster archive-key export'],
   async run({ session }) {
     const client = await session.client()

@@ -93,7 +93,7 @@ export async function buildCluster(
 
   const { api, context } = await openCluster(session, plan, credentials, cleanup)
   const { status } = await (await api.client()).call(ClusterServiceService.getClusterStatus, {})
-  await saveArchiveKey(api, status!.clusterId)
+  await saveArchiveKey(api)
   await chooseEncryption(api, plan)
   await onEachServer(api, servers, async (server, own) => {
     if (isNew(server)) {

@@ -24,9 +24,11 @@ export interface ArchiveCopy {
 
 /** What the coordinator's `restore` is given. */
 export interface RestoreInput {
-  /** Files on the workstation. Without either, one of the server's own backups supplies the key. */
+  /** Files on the workstation. */
   readonly backupFile: string | undefined
   readonly keyFile: string | undefined
+  /** Whether the server's newest backup is tried too. Those files may predate a CA rotation. */
+  readonly triesServerBackup: boolean
   readonly archives: readonly ArchiveCopy[]
   /** Further words of its command line. */
   readonly flags: readonly string[]
@@ -110,20 +112,25 @@ async function stage(server: NamedHost, staging: string, input: RestoreInput): P
     words.push('--archive', String(index))
   }
 
-  if (archives.length === 0 || (backupFile && !keyFile)) return words
+  if (archives.length === 0) return words
 
   if (keyFile) await upload(keyFile, 'key')
-  return [...words, '--archive-key', keyFile ? 'key' : await findStateBackup(server)]
-}
+  if (!input.triesServerBackup) return [...words, '--archive-key', 'key']
 
-async function findStateBackup(server: NamedHost): Promise<string> {
-  const script = `ls -t ${STATE_BACKUP_DIRECTORY}/*.backup 2>/dev/null | head -n 1`
-  const path = (await runOn(server, script)).trim()
-  if (path !== '') return path
+  // A damaged backup on the server must not matter while the workstation's files are enough.
+  const keys = [keyFile && 'key', backupFile && 'backup', await findStateBackup(server)]
+  const found = keys.flatMap((key) => (key ? ['--archive-key', key] : []))
+  if (found.length > 0) return [...words, ...found]
 
   throw new KeelsonError('FAILED_PRECONDITION', 'the key of the archives was not found', {
-    details: ['pass --key-file, or a backup of any age, which contains the key'],
+    details: ['pass --key-file, or a backup from after the last CA rotation, which has the key'],
   })
+}
+
+/** Empty if there is none. */
+async function findStateBackup(server: NamedHost): Promise<string> {
+  const script = `ls -t ${STATE_BACKUP_DIRECTORY}/*.backup 2>/dev/null | head -n 1`
+  return (await runOn(server, script)).trim()
 }
 
 /** The program prints "error: MESSAGE", and then its hints. */

@@ -1,6 +1,7 @@
 /** The part of ClusterService for CA rotation and certificate revocation. */
 import type { CaStatus, ClusterServiceService } from '@keelson/shared/api'
 import { caStatusCodec } from '@keelson/shared/codec'
+import { KeelsonError } from '@keelson/shared/errors'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
 import type { CaCertificate } from '@keelson/shared/model'
 import {
@@ -53,15 +54,19 @@ export function certificateHandlers(
       return { status: await statusOf(current(), options) }
     },
 
-    async rotateCa({ dryRun }, context) {
+    async rotateCa({ archiveSecret, dryRun }, context) {
       const { submit, term } = authorizeMutation(current, context)
+      if (archiveSecret !== undefined && !/^[0-9a-f]{64}$/.test(archiveSecret)) {
+        throw new KeelsonError('INVALID_ARGUMENT', 'archive_secret must be 64 lowercase hex digits')
+      }
+
       const { clusterId } = term.pipeline.state.cluster.get('info')!
 
       // Some TLS libraries look an issuer up by its name alone.
       const name = `Keelson ${clusterId.slice(0, 8)} ${rng.hex(4)}`
       const keys = await createAuthority({ clock, rng, name })
       const next = { ...keys, fingerprint: authorityFingerprint(keys.certificatePem) }
-      await submit('RotateCa', { next, dryRun })
+      await submit('RotateCa', { next, archiveSecret, dryRun })
       return { status: await statusOf(term, options) }
     },
 

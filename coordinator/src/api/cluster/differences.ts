@@ -18,10 +18,7 @@ const ACTOR = 'controller/differences'
 /** The handlers of ClusterService for a cluster on hold. */
 export function differenceHandlers(
   current: CurrentTerm,
-): Pick<
-  ServiceHandlers<typeof ClusterServiceService>,
-  'getDifferences' | 'acceptDifferences' | 'listHeldDeletions' | 'confirmHeldDeletions'
-> {
+): Pick<ServiceHandlers<typeof ClusterServiceService>, 'getDifferences' | 'acceptDifferences'> {
   return {
     async getDifferences(_request, context) {
       requireReadAccess(context)
@@ -34,18 +31,6 @@ export function differenceHandlers(
     async acceptDifferences(request, context) {
       const { actor, term } = authorizeMutation(current, context)
       return { report: toWire(await acceptDifferences(term, actor, request)) }
-    },
-
-    async listHeldDeletions(_request, context) {
-      requireReadAccess(context)
-      return { deletions: [] }
-    },
-
-    async confirmHeldDeletions(_request, context) {
-      authorizeMutation(current, context)
-      throw new KeelsonError('NOT_FOUND', 'no deletion is held', {
-        details: ['after a restore, see: keelson cluster differences list'],
-      })
     },
   }
 }

@@ -122,8 +122,6 @@ export const RULES: Readonly<Record<string, TenantMethodRule>> = {
   StartCluster: 'closed',
   GetDifferences: 'closed',
   AcceptDifferences: 'closed',
-  ListHeldDeletions: 'closed',
-  ConfirmHeldDeletions: 'closed',
   ReportViolations: 'closed',
   BackupCluster: 'closed',
   RevealArchiveKey: 'closed',

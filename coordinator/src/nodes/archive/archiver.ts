@@ -4,13 +4,14 @@
  */
 import type { ArchiveAnswer, ArchiveFile, ArchiveWrite, Hello } from '@keelson/shared/model'
 import { type Clock, createSteadyClock, type Timer } from '@keelson/shared/runtime'
-import { findInHistory, positionOf } from '../../state/index.ts'
+import { findInHistory, positionOf, type StateView } from '../../state/index.ts'
 import {
-  archiveKeyOf,
   type Checkpoint,
+  createKeyReader,
   createLogTail,
   createSealer,
   type LogTail,
+  type Sealer,
   takeCheckpoint,
 } from '../../store/archive/index.ts'
 import type { DurableTransaction, Pipeline } from '../../store/commit/index.ts'
@@ -94,12 +95,9 @@ export function startArchiver(options: ArchiverOptions): Archiver {
   let keepers = chooseKeepers(state.nodes.values(), options.clock.now())
   let streams: KeeperStream[] = []
 
-  const sealer = createSealer({
-    key: archiveKeyOf(state),
-    clock: options.clock,
-    keepers: () => keepers,
-    sealPosition: (position) => sealPosition(state, position),
-  })
+  // The state in memory may be ahead of the transaction that is being archived.
+  const keyReader = createKeyReader(forms, state)
+  let sealer = newSealer()
 
   const start = positionOf(state)
   let tail = start && createLogTail(sealer, sealer.mark(start, state.revision), limits.tailBytes)
@@ -115,6 +113,30 @@ export function startArchiver(options: ArchiverOptions): Archiver {
     keeperCount: () => keepers.length,
   })
 
+  function newSealer(): Sealer {
+    return createSealer({
+      key: keyReader.key()!,
+      clock: options.clock,
+      keepers: () => keepers,
+      sealPosition: (position) => sealPosition(state, position),
+    })
+  }
+
+  /** Ends all logs before a transaction that changes the key, which the old key must not read. */
+  function followKey({ operations }: DurableTransaction): void {
+    const read = operations.filter(
+      (one) => one.type === 'put' && keyReader.read(one.key, one.value),
+    )
+    if (read.length === 0 || sealer.hasKey(keyReader.key()!)) return
+
+    for (const stream of streams) stream.flushNow()
+    for (const member of members.values()) member.stream = undefined
+
+    sealer = newSealer()
+    tail = undefined
+    cached = undefined
+  }
+
   /** Keepers that reconnect together share a checkpoint. */
   async function checkpoint(log: LogTail): Promise<Checkpoint> {
     const earlier = cached
@@ -128,23 +150,11 @@ export function startArchiver(options: ArchiverOptions): Archiver {
     return cached
   }
 
-  /** The node's log, if the tail continues it. */
-  function continuable({ file, session }: Member, log: LogTail): ArchiveFile | undefined {
-    const position = session.hello.archivePosition
-    if (!file || !position || findInHistory(state, position) !== 'Contained') return undefined
-
-    // Sequence numbers and revisions advance together, except where a restore has edited records.
-    const isUnedited =
-      file.revision - position.sequence === state.revision - positionOf(state)!.sequence
-
-    return isUnedited && log.reaches(file.revision) ? file : undefined
-  }
-
   function startStream(member: Member, log: LogTail): void {
     member.stream = createKeeperStream({
       ...limits,
       tail: log,
-      file: continuable(member, log),
+      file: member.file && continuesWith(log, member, state) ? member.file : undefined,
       clock,
       checkpoint: () => checkpoint(log),
       send: member.session.send,
@@ -227,10 +237,14 @@ export function startArchiver(options: ArchiverOptions): Archiver {
   }
 
   return {
-    committed({ operations, position, revision }) {
-      if (!position || stopped.signal.aborted) return
+    committed(transaction) {
+      const { operations, position, revision } = transaction
+      if (stopped.signal.aborted) return
 
-      // A checkpoint will have the transaction with which the store begins to count.
+      followKey(transaction)
+      if (!position) return
+
+      // A checkpoint will have the first transaction with a position, or with a new key.
       if (!tail) {
         tail = createLogTail(sealer, sealer.mark(position, revision), limits.tailBytes)
         return assignStreams()
@@ -290,4 +304,16 @@ export function startArchiver(options: ArchiverOptions): Archiver {
       assignStreams()
     },
   }
+}
+
+/** Whether the tail continues the node's log without a gap. */
+function continuesWith(tail: LogTail, { file, session }: Member, state: StateView): boolean {
+  const position = session.hello.archivePosition
+  if (!file || !position || findInHistory(state, position) !== 'Contained') return false
+
+  // Sequence numbers and revisions advance together, except where a restore has edited records.
+  const isUnedited =
+    file.revision - position.sequence === state.revision - positionOf(state)!.sequence
+
+  return isUnedited && tail.reaches(file.revision)
 }

@@ -20,7 +20,7 @@ import {
   inNodeOrder,
   isVolumeProvisioned,
 } from './desired-state.ts'
-import { sealPosition } from './position-seal.ts'
+import { sealWithRevocations } from './position-seal.ts'
 import { fitInMessage } from './size-limit.ts'
 
 /** What a session remembers of its last desired state. */
@@ -123,7 +123,7 @@ export function createDesiredStateCache({
       catchUp()
       const fitted = fitInMessage(state, desiredWithoutReplicas(state, node, onFault), onFault)
       const newest = positionOf(state)
-      const rest = newest ? { ...fitted, position: sealPosition(state, newest) } : fitted
+      const rest = newest ? { ...fitted, position: sealWithRevocations(state, newest) } : fitted
       const known = sentTo(node)
       const sent = known ?? { rest, replicas: new Map(), stale: new Set() }
       const { before, now } = renew(sent, node, staleOf(sent, rest))

@@ -17,6 +17,7 @@ import {
   type Replica,
   sourceOf,
   storageNameOf,
+  substituteStorageName,
   type Volume,
   wasCompleted,
   wasPoolProvisioned,
@@ -183,7 +184,8 @@ function joinsOthers({ status }: Volume, { node, phase }: Replica): boolean {
 /** The node that initializes a new volume also creates its file system; an existing one is kept. */
 function filesystemOf(state: StateView, volume: Volume, replica: Replica) {
   // A migrated volume has its data, whatever its new class says.
-  if (volume.status.storageName !== undefined) return undefined
+  const { storageName } = volume.status
+  if (storageName && storageName !== substituteStorageName(volume.meta.uid)) return undefined
 
   const filesystem = state.classes.get(volume.spec.storageClass)?.spec.filesystem
   if (!filesystem || sourceOf(volume) !== '' || volume.status.filesystem !== undefined) {

@@ -3,14 +3,19 @@
  * they answer orders that the state lacks. A session keeps its hold, and ends when that changes.
  */
 import { KeelsonError } from '@keelson/shared/errors'
-import type { Hello, ObservedState } from '@keelson/shared/model'
-import type { Admission, LedgerReport } from '../../kinds/index.ts'
-import { isClusterOnHold, whyNodeOnHold } from '../../state/index.ts'
+import { certificateRevoked, type Hello, type ObservedState } from '@keelson/shared/model'
+import {
+  type Admission,
+  type LedgerReport,
+  planRollback,
+  showsRollback,
+} from '../../kinds/index.ts'
+import { findInHistory, type HostKey, isClusterOnHold, whyNodeOnHold } from '../../state/index.ts'
 import type { Pipeline } from '../../store/commit/index.ts'
-import { isSealed } from './position-seal.ts'
+import { isSealed, readRevocations } from './position-seal.ts'
 import { endSession, type Session } from './session.ts'
 
-/** Records whether the node is ahead. The state shows the result at once. */
+/** Records whether the node is ahead, and what follows from that. The state shows it at once. */
 export function checkHistory(
   { state, submit }: Pipeline,
   admission: Admission,
@@ -18,7 +23,21 @@ export function checkHistory(
 ): Promise<unknown> {
   const positions = [hello.ledgerPosition, hello.archivePosition].flatMap((one) => one ?? [])
   const fields = { hello, isSealed: positions.every((position) => isSealed(state, position)) }
-  return submit(admission.plain('CheckHistory', `node/${hello.node}`, fields))
+  const actor = `node/${hello.node}`
+
+  const { ledgerPosition } = hello
+  const isAhead = ledgerPosition && findInHistory(state, ledgerPosition) !== 'Contained'
+  const revocations = isAhead ? readRevocations(state, ledgerPosition) : []
+  const rollback = showsRollback(state, hello, fields.isSealed) ? planRollback(state, 'node') : []
+
+  // The mark on the node comes last, so that its next Hello repeats whatever a crash interrupts.
+  const commands = [
+    ...rollback.map((step) => admission.plain('NoteRollback', actor, step)),
+    ...revocations.map((revocation) => admission.plain('RepeatRevocation', actor, { revocation })),
+    admission.plain('CheckHistory', actor, fields),
+  ]
+
+  return Promise.all(commands.map((command) => submit(command)))
 }
 
 /** Adds a report to what the session knows of its node. */
@@ -44,7 +63,10 @@ export function ledgerReports(sessions: ReadonlyMap<string, Session>): Map<strin
   )
 }
 
-/** Ends each session whose hold begins or ends, so that its agent says all again. */
+/**
+ * Ends each session whose hold begins or ends, so that its agent says all again, and each whose
+ * certificate may have turned out to be revoked.
+ */
 export function followHolds(
   { feed, state }: Pipeline,
   sessions: ReadonlyMap<string, Session>,
@@ -52,6 +74,11 @@ export function followHolds(
   let wasOnHold = isClusterOnHold(state)
 
   return feed.subscribe(({ changes }) => {
+    for (const change of changes) {
+      const session = change.kind === 'machine' ? sessions.get(change.id) : undefined
+      if (session) endIfRevoked(session, change.before as HostKey, change.value as HostKey)
+    }
+
     const isOnHold = isClusterOnHold(state)
     const changedNodes = changes.flatMap(({ id, kind }) => (kind === 'node' ? id : []))
     const nodes = isOnHold === wasOnHold ? changedNodes : [...sessions.keys()]
@@ -65,4 +92,14 @@ export function followHolds(
       endSession(session, new KeelsonError('UNAVAILABLE', message))
     }
   })
+}
+
+function endIfRevoked(session: Session, before?: HostKey, now?: HostKey): void {
+  if ((now?.certificateGeneration ?? 0) <= (before?.certificateGeneration ?? 0)) return
+
+  const recheck = new KeelsonError('UNAVAILABLE', 'earlier certificates are revoked; reconnect')
+  endSession(
+    session,
+    now?.revokedAt === undefined ? recheck : certificateRevoked(session.link.node),
+  )
 }

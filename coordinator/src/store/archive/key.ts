@@ -1,57 +1,82 @@
-/** The key of a cluster's archive, and the text in which an administrator keeps it. */
-import { hkdfSync } from 'node:crypto'
+/** Finds the key of a cluster's archive in its records. A CA rotation replaces it. */
+import { createHash, hkdfSync } from 'node:crypto'
+import { ARCHIVE_KEY_PREFIX, type ArchiveKey } from '@keelson/shared/archive'
 import { KeelsonError } from '@keelson/shared/errors'
 import { deriveReplicationKey } from '../../auth/authority/index.ts'
-import { type CaRecord, RECORD_SCHEMAS, recordKey, type StateView } from '../../state/index.ts'
+import {
+  type CaRecord,
+  type ClusterInfo,
+  FIRST_SCHEMA_WITH_KEY_ROTATION,
+  RECORD_SCHEMAS,
+  type RecordSchemas,
+  recordKey,
+  type StateView,
+  storedSchemaVersions,
+} from '../../state/index.ts'
 import { verifyBackup } from '../index.ts'
 
-/** Opens every archive that the cluster has written or will write. */
-export interface ArchiveKey {
-  readonly clusterId: string
-  readonly secret: Buffer
+/** Follows the key through stored records. */
+export interface KeyReader {
+  /** Returns whether the key depends on this record. */
+  read(key: string, value: string): boolean
+  /** Undefined until it has read a cluster. */
+  key(): ArchiveKey | undefined
 }
 
-const PREFIX = 'keelson-archive-key-1'
-const KEY_TEXT = new RegExp(`^${PREFIX}:([^:\\s]+):([0-9a-f]{64})$`)
+const INFO_KEY = recordKey('cluster', 'info')
+const CA_KEY = recordKey('authority', 'ca')
 
 /** The key of a running cluster. */
 export function archiveKeyOf(state: StateView): ArchiveKey {
-  return deriveArchiveKey(state.cluster.get('info')!.clusterId, state.authority.get('ca')!)
+  return deriveArchiveKey(state.cluster.get('info')!, state.authority.get('ca')!)
 }
 
-/** The key in a backup of any age and release. Raises as `verifyBackup` does. */
+/** Creates a reader, which starts from the present records of `state` if that is given. */
+export function createKeyReader(forms: RecordSchemas, state?: StateView): KeyReader {
+  let info = state?.cluster.get('info')
+  let ca = state?.authority.get('ca')
+  return {
+    read(key, value) {
+      if (key === INFO_KEY) info = forms.decode('cluster', 'info', value)
+      if (key === CA_KEY) ca = forms.decode('authority', 'ca', value)
+      return key === INFO_KEY || key === CA_KEY
+    },
+    key: () => info && ca && deriveArchiveKey(info, ca),
+  }
+}
+
+/** The key in a backup of any release. Raises as `verifyBackup` does. */
 export async function readArchiveKeyFromBackup(path: string): Promise<ArchiveKey> {
-  let clusterId: string | undefined
-  let ca: CaRecord | undefined
-  await verifyBackup(path, ({ key, value }) => {
-    if (key === recordKey('authority', 'ca')) ca = RECORD_SCHEMAS.decode('authority', 'ca', value)
+  const reader = createKeyReader(RECORD_SCHEMAS)
+  await verifyBackup(path, ({ key, value }) => void reader.read(key, value))
 
-    if (key === recordKey('cluster', 'info')) {
-      clusterId = RECORD_SCHEMAS.decode('cluster', 'info', value).clusterId
-    }
-  })
-
-  if (clusterId !== undefined && ca) return deriveArchiveKey(clusterId, ca)
+  const found = reader.key()
+  if (found) return found
   throw new KeelsonError('FAILED_PRECONDITION', `${path} holds no cluster`)
 }
 
-/** One line, as secret as a backup. */
-export function formatArchiveKey({ clusterId, secret }: ArchiveKey): string {
-  return `${PREFIX}:${clusterId}:${secret.toString('hex')}`
-}
+/**
+ * A secret derives from a CA's key unless its rotation brought one, so the backups of releases
+ * without an archive have it too. The key also has the secrets on both sides of a change that is
+ * under way: a rotation, or the upgrade from a schema version that encrypts with the first CA's.
+ */
+function deriveArchiveKey(info: ClusterInfo, ca: CaRecord): ArchiveKey {
+  const { clusterId } = info
+  const derive = (source: Buffer): Buffer =>
+    Buffer.from(hkdfSync('sha256', source, clusterId, ARCHIVE_KEY_PREFIX, 32))
 
-/** Raises INVALID_ARGUMENT, without showing the text. `source` says where that is from. */
-export function parseArchiveKey(text: string, source: string): ArchiveKey {
-  const [, clusterId, secret] = KEY_TEXT.exec(text.trim()) ?? []
-  if (clusterId && secret) return { clusterId, secret: Buffer.from(secret, 'hex') }
+  const secretOf = (privateKeyPem: string, chosen: string | undefined): Buffer =>
+    chosen
+      ? Buffer.from(chosen, 'hex')
+      : derive(createHash('sha256').update(privateKeyPem).digest())
 
-  throw new KeelsonError('INVALID_ARGUMENT', `${source} is not an archive key`, {
-    details: [`a key is one line that begins with "${PREFIX}:"`],
-  })
-}
+  const first = derive(Buffer.from(deriveReplicationKey(ca), 'hex'))
+  const present = secretOf(ca.privateKeyPem, ca.rotated?.archiveSecret)
+  const next = ca.next ? secretOf(ca.next.privateKeyPem, ca.next.archiveSecret) : present
+  if (storedSchemaVersions(info).written < FIRST_SCHEMA_WITH_KEY_ROTATION) {
+    return { clusterId, secrets: [first, present, next] }
+  }
 
-/** The source outlives CA rotations, and is in the backups of releases that had no archive. */
-function deriveArchiveKey(clusterId: string, ca: CaRecord): ArchiveKey {
-  const source = Buffer.from(deriveReplicationKey(ca), 'hex')
-  return { clusterId, secret: Buffer.from(hkdfSync('sha256', source, clusterId, PREFIX, 32)) }
+  // Nobody has a derived secret before a backup has the new CA, which its retirement requires.
+  return { clusterId, secrets: ca.next?.archiveSecret ? [next, present] : [present, next] }
 }

@@ -1,6 +1,7 @@
 /** Checks one node's log from its first byte to its last, and applies it. */
 import { inflateRawSync } from 'node:zlib'
 import {
+  type ArchiveKey,
   continuesLog,
   type Frame,
   hasFrameAfter,
@@ -8,7 +9,6 @@ import {
   scanFrames,
 } from '@keelson/shared/archive'
 import { KeelsonError, NEWER_RECORDS } from '@keelson/shared/errors'
-import type { ArchiveKey } from './key.ts'
 import { type ArchiveHeader, type Entry, FRAME_VERSION, keyIdOf, openFrame } from './sealing.ts'
 
 /** A log that a leader of the cluster wrote, without gaps. */
@@ -22,17 +22,30 @@ export interface NodeLog {
   apply(): Map<string, string>
 }
 
+/** A log of this cluster that was encrypted with a secret which the key lacks. */
+export interface LockedLog {
+  readonly node: string
+  /** Not authenticated. An agent gains nothing by altering it that cutting its log would not give. */
+  readonly last: ArchiveHeader
+  readonly apply?: undefined
+}
+
+const INCOMPLETE = 'is torn, and the checkpoint is incomplete'
+
 /** Raises the refusals that `replayArchives` lists for a single log. */
-export function checkNodeLog(key: ArchiveKey, node: string, log: Uint8Array): NodeLog {
+export function checkNodeLog(key: ArchiveKey, node: string, log: Uint8Array): NodeLog | LockedLog {
   const { frames, soundBytes } = scanFrames(log)
   if (hasFrameAfter(log, soundBytes)) throw damaged(node, soundBytes, 'fails its checksum')
 
-  const headers: ArchiveHeader[] = []
-  const bodies = frames.map((frame, index) => {
-    const header = readHeader(node, frame)
-    if (index === 0) checkKey(key, node, header)
+  if (!frames[0]) throw damaged(node, 0, INCOMPLETE)
 
-    const body = openFrame(key, frame, header.end)
+  const secret = findSecret(key, node, readHeader(node, frames[0]))
+  if (!secret) return { node, last: readHeader(node, frames.at(-1)!) }
+
+  const headers: ArchiveHeader[] = []
+  const bodies = frames.map((frame) => {
+    const header = readHeader(node, frame)
+    const body = openFrame(secret, frame, header.end)
     if (!body) throw damaged(node, frame.offsetBytes, 'was not written with the key')
 
     if (!follows(header, headers.at(-1))) {
@@ -44,10 +57,8 @@ export function checkNodeLog(key: ArchiveKey, node: string, log: Uint8Array): No
   })
 
   // A keeper gives a file its name only when the checkpoint is complete and synced.
-  const last = headers.at(-1)
-  if (!last || isWithinCheckpoint(last)) {
-    throw damaged(node, soundBytes, 'is torn, and the checkpoint is incomplete')
-  }
+  const last = headers.at(-1)!
+  if (isWithinCheckpoint(last)) throw damaged(node, soundBytes, INCOMPLETE)
 
   function apply(): Map<string, string> {
     const records = new Map<string, string>()
@@ -77,7 +88,11 @@ function readHeader(node: string, frame: Frame): ArchiveHeader {
   )
 }
 
-function checkKey(key: ArchiveKey, node: string, { checkpoint }: ArchiveHeader): void {
+function findSecret(
+  key: ArchiveKey,
+  node: string,
+  { checkpoint }: ArchiveHeader,
+): Buffer | undefined {
   if (!checkpoint) throw damaged(node, 0, 'is not the beginning of a checkpoint')
 
   if (checkpoint.clusterId !== key.clusterId) {
@@ -90,12 +105,7 @@ function checkKey(key: ArchiveKey, node: string, { checkpoint }: ArchiveHeader):
     })
   }
 
-  if (checkpoint.keyId !== keyIdOf(key)) {
-    throw new KeelsonError('FAILED_PRECONDITION', `the key does not open the archive of ${node}`, {
-      reason: 'wrong-archive-key',
-      details: ['use an intact copy of the key, or any backup of the cluster'],
-    })
-  }
+  return key.secrets.find((secret) => keyIdOf(secret) === checkpoint.keyId)
 }
 
 function follows(header: ArchiveHeader, previous: ArchiveHeader | undefined): boolean {

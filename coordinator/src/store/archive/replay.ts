@@ -2,15 +2,16 @@
  * Rebuilds the cluster state from the archives of its nodes, without a coordinator. The result is a
  * state that a leader really had. Nothing outside the result is changed.
  */
+import type { ArchiveKey } from '@keelson/shared/archive'
 import { KeelsonError } from '@keelson/shared/errors'
 import type { Position } from '@keelson/shared/model'
 import type { Clock, Rng } from '@keelson/shared/runtime'
 import { missingKeeperWrites } from '../../kinds/index.ts'
+import { findInHistory } from '../../state/index.ts'
 import { createAdmission, createPipeline } from '../commit/index.ts'
 import { openMemoryStore, type Store } from '../index.ts'
-import type { ArchiveKey } from './key.ts'
 import { type History, pickHistory } from './newest-history.ts'
-import { checkNodeLog, type NodeLog } from './node-log.ts'
+import { checkNodeLog, type LockedLog, type NodeLog } from './node-log.ts'
 
 /** What was found on a node. */
 export interface NodeArchive {
@@ -82,7 +83,7 @@ const ACTOR = 'controller/recovery'
  *
  *   no-archive                 NOT_FOUND            no node has a log
  *   archive-of-other-cluster   FAILED_PRECONDITION
- *   wrong-archive-key          FAILED_PRECONDITION
+ *   wrong-archive-key          FAILED_PRECONDITION  also one from before a CA rotation
  *   newer-records              FAILED_PRECONDITION  a newer release wrote the log
  *   damaged-archive            DATA_LOSS            altered, or torn before its last entry
  *   diverged-archives          FAILED_PRECONDITION
@@ -90,9 +91,17 @@ const ACTOR = 'controller/recovery'
  */
 export async function replayArchives(options: ReplayOptions): Promise<Replay> {
   const logs = checkLogs(options)
-  const history = await pickHistory(logs, options.follow)
+  const opened = logs.filter(isOpened)
+  if (opened.length === 0) throw wrongKey(logs[0]!)
+
+  const history = await pickHistory(opened, options.follow)
   const { disk, log, state } = history
   const { end, time } = log.last
+
+  // A keeper that has missed a rotation has a log under the former key, and nothing new in it.
+  const locked = logs.filter((one) => !isOpened(one))
+  const later = locked.find(({ last }) => findInHistory(state, last.end) === 'Missing')
+  if (later) throw wrongKey(later)
 
   const keepers = log.last.keepers.filter((node) => state.nodes.has(node))
   const nodes = new Set([...keepers, ...options.archives.map(({ node }) => node)])
@@ -118,7 +127,21 @@ export async function replayArchives(options: ReplayOptions): Promise<Replay> {
   }
 }
 
-function checkLogs({ archives, ignored = [], key }: ReplayOptions): NodeLog[] {
+function isOpened(log: NodeLog | LockedLog): log is NodeLog {
+  return log.apply !== undefined
+}
+
+function wrongKey({ node }: NodeLog | LockedLog): KeelsonError {
+  return new KeelsonError('FAILED_PRECONDITION', `the key does not open the archive of ${node}`, {
+    reason: 'wrong-archive-key',
+    details: [
+      'each CA rotation replaces the key, so a key or backup from before the last one does not work',
+      'use the archive-*.key of the workstation that ran "keelson cluster ca rotate", or a later backup',
+    ],
+  })
+}
+
+function checkLogs({ archives, ignored = [], key }: ReplayOptions): (NodeLog | LockedLog)[] {
   const nodes = archives.map(({ node }) => node)
   const repeated = nodes.find((node, index) => nodes.indexOf(node) !== index)
   if (repeated !== undefined) {
@@ -141,7 +164,7 @@ function checkLogs({ archives, ignored = [], key }: ReplayOptions): NodeLog[] {
 function summarize(
   node: string,
   { archives, ignored = [] }: ReplayOptions,
-  logs: readonly NodeLog[],
+  logs: readonly (NodeLog | LockedLog)[],
   history: History,
 ): ArchiveSummary {
   if (ignored.includes(node)) return { node, standing: 'Ignored' }
@@ -152,6 +175,8 @@ function summarize(
   }
 
   const { sequence } = log.last.end
+  if (!isOpened(log)) return { node, standing: 'Behind', sequence }
+
   const age = sequence === history.log.last.end.sequence ? 'Newest' : 'Behind'
   const standing = history.supporters.includes(log) ? age : 'Diverged'
   return { node, standing, sequence, ...(log.isTorn && { isTorn: true }) }
@@ -178,7 +203,7 @@ function requireConfirmation(archives: readonly ArchiveSummary[], options: Repla
 /** Commits the precautions as a term of their own, and returns the volumes that they concern. */
 async function recordMissingKeepers(
   store: Store,
-  { state }: History,
+  { log, state }: History,
   nodes: readonly string[],
   { clock, rng }: ReplayOptions,
 ): Promise<string[]> {
@@ -189,10 +214,16 @@ async function recordMissingKeepers(
   const pipeline = createPipeline(parts)
 
   const volumes: string[] = []
-  for (const writes of missingKeeperWrites(state, nodes, stamp)) {
+  for (const writes of missingKeeperWrites(
+    state,
+    { missing: nodes, keepers: log.last.keepers },
+    stamp,
+  )) {
     await pipeline.append(writes)
     volumes.push(...writes.filter(({ kind }) => kind === 'volume').map(({ id }) => id))
   }
 
-  return volumes
+  // The others wait only until their own nodes have reported.
+  const concerned = new Set(nodes.flatMap((node) => [...state.nodeIndex.volumesOn(node)]))
+  return volumes.filter((name) => concerned.has(name))
 }

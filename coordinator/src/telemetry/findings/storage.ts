@@ -11,6 +11,7 @@ import {
 import { vmDefaultsOf, volumeCauses, whyNoneCurrent } from '../../kinds/index.ts'
 import {
   createSelection,
+  foreignVolumesIn,
   hasUnchosenSingleReplica,
   poolId,
   SINGLE_REPLICA_LABEL,
@@ -24,7 +25,12 @@ import { awaitedSoleCopy } from './sole-copies.ts'
 const casesOfPools = createCaseFinder<StoragePool>((pool) => {
   const { conditions } = pool.status
   const subject = `pool/${poolId(pool.spec.node, pool.meta.name)}`
+  const foreign = foreignVolumesIn(pool).map(({ name }) => name)
+  const more = foreign.length > 3 ? ` and ${foreign.length - 3} more` : ''
+  const message = `no record describes ${foreign.slice(0, 3).join(', ')}${more}; adopt or delete that data`
+
   return [
+    ...(foreign.length > 0 ? [['ForeignVolumes', { subject, message }] as const] : []),
     ...failedConditionCase('PoolUnsound', SOUND_CONDITION, subject, conditions),
     ...failedConditionCase('PoolFull', HAS_SPACE, subject, conditions),
     ...(hasUnsavedKey(pool) ? [['PoolKeyUnsaved', { subject }] as const] : []),
@@ -119,6 +125,13 @@ export function poolFindings(state: StateView): readonly FindingGroup[] {
       many: 'The recovery keys of {} pools have not been saved',
       command: 'keelson pool recovery-key show {}',
       commandOfMany: 'keelson pool list',
+    },
+    {
+      reason: 'ForeignVolumes',
+      urgency: 'Soon',
+      one: 'Pool {} has foreign volumes',
+      many: '{} pools have foreign volumes',
+      command: 'keelson volume foreign list',
     },
   ])
 }

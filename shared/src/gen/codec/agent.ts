@@ -128,6 +128,7 @@ export const sealedPositionCodec = to.record<pb.SealedPosition, model.SealedPosi
   term: to.text,
   sequence: to.int64,
   seal: to.text,
+  revocations: to.optional(to.text),
 })
 
 export const helloCodec = to.record<pb.Hello, model.Hello>({

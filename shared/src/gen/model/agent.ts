@@ -212,6 +212,8 @@ export interface SealedPosition {
   readonly sequence: number
   /** Proves that a coordinator has issued this position. */
   readonly seal: string
+  /** The nodes that were revoked or deleted until then, with a seal of their own. Only in a ledger. */
+  readonly revocations?: string
 }
 
 /** First message of a stream. */

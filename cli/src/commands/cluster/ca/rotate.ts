@@ -14,6 +14,7 @@ import { sleep } from '@keelson/shared/runtime'
 import { describe } from '../../../output/index.ts'
 import { outcomeView, requireResponseField } from '../../../resource/index.ts'
 import { defineVerb, mutationFlags, type Session, toggle, waitFlags } from '../../../verb/index.ts'
+import { prepareArchiveSecret, saveArchiveKey } from '../lifecycle/saved-key.ts'
 import { fetchStatus, stageText, statusView } from './status.ts'
 import { trustBundle } from './trust.ts'
 
@@ -25,18 +26,23 @@ export const rotate = defineVerb({
   summary: 'create a new CA and move all nodes to it',
   description:
     'Both CAs are trusted until you run "cluster ca retire", so existing clients keep working. ' +
-    'Your CLI context is updated. If a rotation is in progress, the command waits for that one.',
+    'The state archive gets a new key, so earlier keys and backups no longer open it. That key ' +
+    'and your CLI context are saved. If a rotation is in progress, the command waits for that one.',
   flags: { ...mutationFlags, ...waitFlags },
   examples: ['cluster ca rotate', 'cluster ca rotate --no-wait'],
   async run({ flags: { dryRun, wait }, session }) {
     const client = await session.client()
-    const response = await client.call(ClusterServiceService.rotateCa, { dryRun })
+    const isNew = !dryRun && !(await fetchStatus(session)).next
+    const archiveSecret = isNew ? await prepareArchiveSecret(session) : undefined
+    const response = await client.call(ClusterServiceService.rotateCa, { archiveSecret, dryRun })
     if (dryRun) {
       const outcome = response.status?.next ? 'is being rotated already' : 'would be rotated'
       return session.print(outcomeView('cluster/ca', outcome, RotateCaResponse.toJSON(response)))
     }
 
     await updateContext(session)
+    await saveArchiveKey(session)
+    session.progress.note('replace your copies of the archive key, and take a new backup')
     await session.print(statusView(await (wait ? waitForNodes(session) : fetchStatus(session))))
   },
 })
@@ -57,6 +63,9 @@ export const retire = defineVerb({
   async run({ flags: { dryRun, ignoreClients, ignoreNodes }, session }) {
     // Otherwise --ignore-clients could lock out the caller.
     if (!dryRun) await updateContext(session)
+
+    // A rotation that came without a secret changes the key now.
+    if (!dryRun) await saveArchiveKey(session)
 
     const client = await session.client()
     const request = { dryRun, ignoreClients, ignoreNodes }

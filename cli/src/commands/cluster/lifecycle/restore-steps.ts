@@ -129,13 +129,13 @@ async function gatherInput(
   }
 
   const saved = savedKeyPath(session, servers.find((one) => one.clusterId)?.clusterId ?? '')
-  const keyFile = request.keyFile ?? (!backupFile && (await exists(saved)) ? saved : undefined)
+  const keyFile = request.keyFile ?? ((await exists(saved)) ? saved : undefined)
   const flags = [
     ...(archives.length > 0 ? archiveFlags : []),
     ...(request.keepTokens ? ['--keep-tokens'] : []),
   ]
 
-  return { backupFile, keyFile, archives, flags }
+  return { backupFile, keyFile, triesServerBackup: !request.keyFile, archives, flags }
 }
 
 function requireOneCluster(servers: readonly NamedServer[], { clusterId }: RestoreReport): void {

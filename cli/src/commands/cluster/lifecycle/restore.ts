@@ -24,9 +24,9 @@ export const restore: Verb = defineVerb({
     'Name the coordinators, witnesses and the nodes that keep the archive; in a small cluster, ' +
     'all servers. The command checks the archives, stops the coordinators, rebuilds etcd if it ' +
     'has no quorum, and rolls the state forward to its last change. VMs keep running. A backup ' +
-    'of any age supplies the key and the image files, and is loaded as it is if no node has an ' +
-    'archive. Repeat the command to resume it. If no named server has a coordinator, the first ' +
-    'one gets one.',
+    'supplies the image files, and the key unless it predates a CA rotation. It is loaded as it ' +
+    'is if no node has an archive. Repeat the command to resume it. If no named server has a ' +
+    'coordinator, the first one gets one.',
   args: { sources: optionalArguments('SSH addresses, such as ssh://n1, and at most one backup') },
   flags: {
     keyFile: text('file', 'archive key (default: the saved one, or the one in a backup)', {

@@ -68,12 +68,13 @@ export const upgrade: Verb = defineVerb({
   async run({ flags, session }) {
     if (!flags.release || (flags.agents && !flags.agent)) requireLinuxWorkstation()
 
-    requireUpgradeWindow(await readStatus(session), await nodesBy(session, ''))
+    const status = await readStatus(session)
+    requireUpgradeWindow(status, await nodesBy(session, ''))
+    requireNoOpenRestore(status)
 
     using logins = createLogins(session, flags)
     const plane = await discover(session, logins)
     requireHealthyEtcd(plane)
-    requireNoOpenRestore(plane)
 
     const servers = plane.listed.map(
       (one): UpgradeTarget => ({ ...requireLogin(one), apiAddress: one.apiAddress }),
@@ -117,7 +118,7 @@ export const upgrade: Verb = defineVerb({
     }
 
     const { clusterId, version } = await untilStatus(session, 'a leader')
-    await saveArchiveKey(session, clusterId)
+    await saveArchiveKey(session)
     await upgradeFencers(session, plane, fencers, release)
 
     const nodes = agent ? await upgradeAgents(session, logins, plane, agent) : []
@@ -167,7 +168,7 @@ export function upgradeOrder(
 }
 
 /** The new release would give no orders until the differences of that restore are accepted. */
-function requireNoOpenRestore({ status }: ControlPlane): void {
+function requireNoOpenRestore(status: ControlPlane['status']): void {
   const open = status.findings.filter(({ reason }) => OPEN_RESTORE.includes(reason))
   if (open.length === 0) return
 

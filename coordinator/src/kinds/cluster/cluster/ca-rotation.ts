@@ -4,7 +4,14 @@
  */
 import { KeelsonError } from '@keelson/shared/errors'
 import { type CaPendingNode, type Node, sameData } from '@keelson/shared/model'
-import { type CaRecord, createDraft, MAXIMUM_WRITES, type StateView } from '../../../state/index.ts'
+import {
+  type CaRecord,
+  createDraft,
+  FIRST_SCHEMA_WITH_KEY_ROTATION,
+  MAXIMUM_WRITES,
+  type StateView,
+  storedSchemaVersions,
+} from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
 import { requireFound } from '../../common/lookup.ts'
 
@@ -15,13 +22,17 @@ const MAX_LISTED = 20
  * Starts a rotation to the new CA (`next`), unless a rotation is in progress. In its first stage,
  * "Trusting", the nodes learn to trust the new CA.
  */
-export function decideRotateCa(state: StateView, { next, stamp }: CommandOf<'RotateCa'>): Decision {
+export function decideRotateCa(state: StateView, command: CommandOf<'RotateCa'>): Decision {
+  const { archiveSecret, next, stamp } = command
   const ca = findCa(state)
   const draft = createDraft(state, stamp)
   if (!ca.next) {
+    // An older coordinator would drop the secret when it retires the old CA.
+    const { written } = storedSchemaVersions(state.cluster.get('info'))
+    const secret = archiveSecret && written >= FIRST_SCHEMA_WITH_KEY_ROTATION && { archiveSecret }
     draft.put('authority', 'ca', {
       ...ca,
-      next: { ...next, startedAt: stamp.now, stage: 'Trusting' },
+      next: { ...next, ...secret, startedAt: stamp.now, stage: 'Trusting' },
     })
     draft.event('Normal', 'CaRotationStarted', SUBJECT, `the new CA is sha256:${next.fingerprint}`)
   }
@@ -87,9 +98,9 @@ export function decideRetireCa(state: StateView, command: CommandOf<'RetireCa'>)
     throw new KeelsonError('FAILED_PRECONDITION', 'the old CA cannot be retired yet', { details })
   }
 
-  const { certificatePem, fingerprint, privateKeyPem } = newCa
+  const { archiveSecret, certificatePem, fingerprint, privateKeyPem } = newCa
   const draft = createDraft(state, stamp)
-  const rotated = { fingerprint, replicationKey }
+  const rotated = { fingerprint, replicationKey, ...(archiveSecret && { archiveSecret }) }
   draft.put('authority', 'ca', { certificatePem, privateKeyPem, rotated })
   draft.event('Normal', 'CaRetired', SUBJECT, `only sha256:${fingerprint} is trusted now`)
 

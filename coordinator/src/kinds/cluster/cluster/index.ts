@@ -27,6 +27,7 @@ declare module '../../common/command.ts' {
     }
     readonly RotateCa: {
       readonly next: Pick<NextCa, 'certificatePem' | 'fingerprint' | 'privateKeyPem'>
+      readonly archiveSecret?: string | undefined
     }
     readonly RecordNodeTrust: { readonly node: string; readonly trust: NodeTrust }
     readonly ReissueCertificates: Record<never, never>

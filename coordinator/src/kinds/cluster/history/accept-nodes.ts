@@ -1,11 +1,18 @@
 /** The first and the last step of an acceptance on a node that is ahead, or may be. */
-import { type DesiredState, isDiskful, type StateDifference } from '@keelson/shared/model'
+import {
+  contentUidOf,
+  type DesiredState,
+  isDiskful,
+  type StateDifference,
+} from '@keelson/shared/model'
 import { validFields } from '@keelson/shared/node-items'
 import type { Draft, NodeRecord, StateView } from '../../../state/index.ts'
 import type { Survey } from './survey.ts'
 
 /** Enough for a ledger and an archive, twice. */
 const KEPT_POSITIONS = 4
+/** Beyond these, the reports of the pools have to do. */
+const KEPT_NAMES = 1_000
 
 /** Continues after the numbers that the node has seen, and lists what only the node knows of. */
 export function prepareNode(
@@ -99,9 +106,22 @@ export function releaseNode(
   const isAbsent = survey.absent.has(name)
   const givenUp = [...(node.givenUp ?? []), ...(ahead?.positions ?? [])].slice(-KEPT_POSITIONS)
   const released: NodeRecord = isAbsent ? { ...node, missedRestore: true } : { ...node, givenUp }
-  draft.put('node', name, released)
+  const left = namesLeftBehind(draft.state, survey.reports.get(name)?.orders)
+  const foreignNames = [...new Set([...(node.foreignNames ?? []), ...left])].slice(-KEPT_NAMES)
+  draft.put('node', name, { ...released, ...(foreignNames.length > 0 && { foreignNames }) })
 
   const message = isAbsent ? 'the cluster continues without it' : 'it takes orders again'
   draft.event('Warning', 'HoldEnded', `node/${name}`, message)
   return []
+}
+
+/** A node keeps the devices of which its orders say nothing any more. */
+function namesLeftBehind(state: StateView, orders: DesiredState | undefined): string[] {
+  if (!orders) return []
+
+  const recorded = new Set(
+    [...state.nodeIndex.volumesOn(orders.node)].map((id) => contentUidOf(state.volumes.get(id)!)),
+  )
+
+  return orders.replicas.flatMap(({ volume, volumeUid }) => (recorded.has(volumeUid) ? [] : volume))
 }

@@ -3,6 +3,7 @@ import { type Hello, type Position, sameData } from '@keelson/shared/model'
 import {
   type AheadClaim,
   createDraft,
+  doubtedNodes,
   findInHistory,
   type NodeRecord,
   type StateView,
@@ -37,6 +38,18 @@ export function decideCheckHistory(
   }
 
   return draft.decision({ name })
+}
+
+/** Whether a Hello is the first proof that the state has lost changes, and no restore explains it. */
+export function showsRollback(state: StateView, hello: Hello, isSealed: boolean): boolean {
+  const node = state.table('node').get(hello.node)
+  if (!node || !isMember(state, node, hello)) return false
+
+  // The cluster has knowingly continued without these.
+  if (node.missedRestore || node.status.phase === 'Pending') return false
+
+  const isKnown = doubtedNodes(state.nodes).some((one) => one.awaitsReport || one.ahead?.isProven)
+  return !isKnown && findClaim(state, node, hello, isSealed)?.claim.isProven === true
 }
 
 /** The Hello of any other node is refused, and must not put the cluster on hold. */

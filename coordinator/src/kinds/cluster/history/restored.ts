@@ -22,7 +22,8 @@ export function withRetentionHeld<T extends object>(schedule: T): T {
   return { ...schedule, heldBefore: 'NextRun' }
 }
 
-function awaitingReport(node: NodeRecord): NodeRecord {
+/** The cluster is on hold until the node has shown that it is not ahead. */
+export function awaitingReport(node: NodeRecord): NodeRecord {
   // It may have come back since the backup.
   const { confirmedOff: _, ...status } = node.status
   return { ...node, status, awaitsReport: true }

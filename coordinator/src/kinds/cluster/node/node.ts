@@ -27,6 +27,7 @@ import { endDrain } from '../rebalance/operation-type.ts'
 import { deleteInventory } from './hardware.ts'
 import { withoutMaintenance } from './maintenance-mode.ts'
 import { isRevoked, readmitNode } from './revocation.ts'
+import { listAsDeleted } from './revocation-list.ts'
 import { withSystemDisk } from './system-disk.ts'
 import { setWitness } from './witness.ts'
 
@@ -452,6 +453,7 @@ export function decideDeleteNode(state: StateView, command: CommandOf<'DeleteNod
 
   // The "machine" record identifies the node's key. It is not a VM.
   draft.remove('machine', name)
+  listAsDeleted(draft, name)
   deleteInventory(draft, name)
   draft.event('Normal', 'NodeDeleted', `node/${name}`, 'forgotten')
   return draft.decision({ name })

@@ -52,6 +52,7 @@ import {
 } from '../../vms/vm/place.ts'
 import { refuseUnfencedGuests } from '../../vms/vm/unfenced.ts'
 import { deleteInventory } from './hardware.ts'
+import { listAsDeleted } from './revocation-list.ts'
 import { refuseStillReplicating } from './still-running.ts'
 
 /**
@@ -250,6 +251,7 @@ export function decideForgetNode(
 
     // The "machine" record identifies the node's key. It is not a VM.
     draft.remove('machine', name)
+    listAsDeleted(draft, name)
     draft.event(
       'Normal',
       'NodeDeleted',

@@ -1,9 +1,10 @@
 /** Revoking a node's certificates, and readmitting the node. */
 import type { JoinToken } from '@keelson/shared/model'
-import { createDraft, type StateView } from '../../../state/index.ts'
+import { createDraft, type Draft, type StateView } from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
 import { requireFound } from '../../common/lookup.ts'
 import { revokeTunnelKey } from '../../networks/transit-encryption/mesh.ts'
+import { announceRevocation, type Revocation } from './revocation-list.ts'
 
 /** Whether the node was revoked and has not been readmitted. */
 export function isRevoked(state: StateView, node: string): boolean {
@@ -27,6 +28,43 @@ export function decideRevokeNodeCertificate(
   // restore from a backup would rewind a plain counter, which would then reuse a generation.
   const certificateGeneration = Math.max(Math.ceil(stamp.now), (key.certificateGeneration ?? 0) + 1)
 
+  revoke(draft, node, certificateGeneration)
+  announceRevocation(draft, node)
+  return draft.decision({ name: node })
+}
+
+/** Repeats a revocation that the state lacks, because it was restored from before it. */
+export function decideRepeatRevocation(
+  state: StateView,
+  { revocation, stamp }: CommandOf<'RepeatRevocation'>,
+): Decision {
+  const draft = createDraft(state, stamp)
+  const node = findUnaware(state, revocation)
+  if (node === undefined) return draft.decision({ name: revocation.uid })
+
+  const certificateGeneration = revocation.generation
+  if (revocation.isReadmitted) {
+    const { revokedAt: _, ...key } = state.hostKeys.get(node)!
+    draft.put('machine', node, { ...key, certificateGeneration })
+    revokeTunnelKey(draft, node)
+  } else {
+    revoke(draft, node, certificateGeneration)
+  }
+
+  return draft.decision({ name: node })
+}
+
+/** The node whose record lacks the revocation. */
+function findUnaware(state: StateView, { generation, uid }: Revocation): string | undefined {
+  const name = [...state.nodes.values()].find(({ meta }) => meta.uid === uid)?.meta.name
+  const key = state.hostKeys.get(name ?? '')
+  return key && (key.certificateGeneration ?? 0) < generation ? name : undefined
+}
+
+function revoke(draft: Draft, node: string, certificateGeneration: number): void {
+  const { stamp, state } = draft
+  const key = state.hostKeys.get(node)!
+
   // "machine" is the record kind of `state.hostKeys`.
   draft.put('machine', node, { ...key, certificateGeneration, revokedAt: stamp.now })
   revokeTunnelKey(draft, node)
@@ -40,7 +78,6 @@ export function decideRevokeNodeCertificate(
   }
 
   draft.event('Warning', 'NodeCertificateRevoked', `node/${node}`, 'its agent is refused')
-  return draft.decision({ name: node })
 }
 
 /** Readmits a revoked node. It may present a new node key, in case the old one has leaked. */

@@ -1,8 +1,9 @@
 /**
  * Prepares a recovered state for keepers whose archives were not read. The leader may have reached
- * only these nodes in its last moments, and let them write alone. No other log has the grant.
+ * only these nodes, and those that keep no log, in its last moments. It may have promoted them and
+ * let them write alone. Any other node has had no order that its own log lacks.
  */
-import type { Replica, Volume } from '@keelson/shared/model'
+import type { PossibleWriter, Replica, Volume } from '@keelson/shared/model'
 import {
   createDraft,
   dataReplicas,
@@ -13,15 +14,15 @@ import {
   type Write,
 } from '../../../state/index.ts'
 import { hasSynced } from './preconditions.ts'
-import { findSoleCopy, soleCopyOn, withSoleCopy } from './sole-copies.ts'
+import { findSoleCopy, soleCopyOn, withSoleCopy, withUnknownWriter } from './sole-copies.ts'
 import { findReplica } from './status.ts'
 import { putVolume, touchNodes } from './volume-record.ts'
-import { activeWriters, withWriter } from './writers.ts'
+import { activeWriters, lacksDisks, withWriter } from './writers.ts'
 
 /** Yields one transaction at a time. Each must be applied to `state` before the next is taken. */
 export function* missingKeeperWrites(
   state: StateView,
-  missing: readonly string[],
+  { keepers, missing }: Readonly<Record<'keepers' | 'missing', readonly string[]>>,
   stamp: Stamp,
 ): Generator<readonly Write[]> {
   for (const node of missing) {
@@ -35,9 +36,13 @@ export function* missingKeeperWrites(
     yield draft.decision({}).writes
   }
 
-  for (const name of new Set(missing.flatMap((node) => [...state.nodeIndex.volumesOn(node)]))) {
+  const unheard = state.nodes
+    .sortedIds()
+    .filter((one) => missing.includes(one) || !keepers.includes(one))
+
+  for (const name of new Set(unheard.flatMap((node) => [...state.nodeIndex.volumesOn(node)]))) {
     const volume = state.volumes.get(name)!
-    const marked = withPossibleGrants(volume, missing, stamp.now)
+    const marked = withPossibleGrants(volume, unheard, stamp.now)
     if (marked === volume) continue
 
     const draft = createDraft(state, stamp)
@@ -62,9 +67,13 @@ function withPossibleGrants(original: Volume, missing: readonly string[], now: n
     volume = withSoleCopy(volume, mayHaveGrant ? { ...copy, stage: 'Ending' } : copy)
   }
 
-  // A remaining writer may have been replaced, and must not get a grant for its older data.
-  for (const writer of holders.length > 0 ? activeWriters(volume) : []) {
-    if (missing.includes(writer.node)) continue
+  // Such a node may be stale just as well, so it must not count as current by itself.
+  const isUnknown = possibleSuccessors(original, missing).some((one) => !holders.includes(one))
+  if (isUnknown) volume = withUnknownWriter(volume, now)
+
+  // A writer that may have been replaced must not get a grant for its older data.
+  for (const writer of isUnknown || holders.length > 0 ? activeWriters(volume) : []) {
+    if (!isUnknown && missing.includes(writer.node)) continue
 
     volume = withWriter(volume, writer.node, { ...writer, isUnconfirmed: true })
   }
@@ -72,7 +81,7 @@ function withPossibleGrants(original: Volume, missing: readonly string[], now: n
   return volume
 }
 
-/** The replicas to list, so that they account for every write that was or may have been made. */
+/** The missing replicas that were current, and may have got a grant. */
 function possibleSoleCopies(volume: Volume, missing: readonly string[]): readonly Replica[] {
   const { retiredNodes = [], soleCopies = [] } = volume.status
   const isMissing = ({ node }: { readonly node: string }): boolean => missing.includes(node)
@@ -83,11 +92,30 @@ function possibleSoleCopies(volume: Volume, missing: readonly string[]): readonl
     return writers.flatMap(({ node }) => findReplica(volume, node) ?? [])
   }
 
-  // Other replicas become the writer only if they can prove by themselves that they are current.
+  // These can prove by themselves that they are current.
   const replicas = dataReplicas(volume)
   const remaining = replicas.filter((replica) => !isMissing(replica)).map(({ node }) => node)
   const record = { copies: recordedCopies(volume), retiredCount: retiredNodes.length, soleCopies }
   return isProvableWithout(record, remaining) ? replicas.filter(isMissing).filter(hasSynced) : []
+}
+
+/**
+ * The missing replicas and clients that may have become the writer. DRBD compares and syncs them
+ * without any order to their peers, so only a writer that cannot have ended rules that out.
+ */
+function possibleSuccessors(volume: Volume, missing: readonly string[]): readonly Replica[] {
+  const isMissing = ({ node }: { readonly node: string }): boolean => missing.includes(node)
+
+  // A writer that has had no further order ends only if the missing nodes suffice to cut it off.
+  // With a grant, nobody can both refuse it and be compared with it.
+  const hasStayed = (writer: PossibleWriter): boolean =>
+    writer.stage === 'Attached' &&
+    !isMissing(writer) &&
+    (findSoleCopy(volume, writer.node)?.stage === 'Alone' ||
+      !lacksDisks(volume, writer.node, isMissing))
+
+  if (dataReplicas(volume).length < 2 || activeWriters(volume).some(hasStayed)) return []
+  return volume.status.replicas.filter((one) => isMissing(one) && one.phase !== 'Deleting')
 }
 
 function isWriter(volume: Volume, node: string): boolean {

@@ -8,6 +8,7 @@ import {
   RACK_LABEL,
   type Replica,
   type ReplicaRule,
+  storageNameOf,
   type Volume,
 } from '@keelson/shared/model'
 import {
@@ -21,8 +22,10 @@ import {
   commonNodes,
   companionsOf,
   dataBytesOf,
+  foreignVolumesIn,
   futureReplicaNodes,
   hasLocalAccess,
+  type ListedForeignVolume,
   replicationProblem,
   replicationProfileOf,
   type StateView,
@@ -252,12 +255,12 @@ function whyMayHoldUnrecordedCopy(
   volume: Volume,
   node: string,
 ): string | undefined {
-  // `foreignFiles` lists a pool's unrecorded contents. A volume appears as "volume NAME (UID)".
-  const isCopy = (entry: string): boolean =>
-    entry.startsWith('volume ') && entry.endsWith(`(${contentUidOf(volume)})`)
+  // A node also cannot have two devices of one name.
+  const isCopy = ({ name, uid }: ListedForeignVolume): boolean =>
+    uid === contentUidOf(volume) || name === storageNameOf(volume)
 
   const pool = [...state.nodeIndex.poolsOn(node)].find((id) =>
-    state.pools.get(id)?.status.foreignFiles?.some(isCopy),
+    foreignVolumesIn(state.pools.get(id)!).some(isCopy),
   )
 
   return pool && `pool ${pool} has a foreign copy of it; save or delete that copy first`

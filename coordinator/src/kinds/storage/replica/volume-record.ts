@@ -10,7 +10,9 @@ import {
   type Replica,
   setCondition,
   sourceOf,
+  storageNameOf,
   subjectName,
+  substituteStorageName,
   type Volume,
   type VolumeSpec,
 } from '@keelson/shared/model'
@@ -26,6 +28,7 @@ import {
 import {
   type Draft,
   dataReplicas,
+  nodesWithForeignName,
   type StateView,
   UNCONFIRMED_REPLICA,
 } from '../../../state/index.ts'
@@ -159,7 +162,7 @@ export const HEALED = 'Healed'
  * copies and retired replicas, its phase, and which conditions still apply.
  */
 export function putVolume(draft: Draft, updated: Volume): void {
-  const settled = withLastAttachmentKept(updated)
+  const settled = withLastAttachmentKept(withFreeStorageName(draft.state, updated))
   const { name } = settled.meta
   if (!draft.state.volumes.has(name)) checkNewVolumeName(name)
 
@@ -194,6 +197,13 @@ export function putVolume(draft: Draft, updated: Volume): void {
   })
 
   draft.put('volume', name, withStatus(volume, { phase, conditions: relevantConditions }))
+}
+
+/** A node cannot have two devices of one name, and any node may get a replica later. */
+function withFreeStorageName(state: StateView, volume: Volume): Volume {
+  if (state.volumes.has(volume.meta.name)) return volume
+  if (nodesWithForeignName(state, storageNameOf(volume)).length === 0) return volume
+  return withStatus(volume, { storageName: substituteStorageName(volume.meta.uid) })
 }
 
 /** Returns the same object if the condition that says why a writer waits is unchanged. */

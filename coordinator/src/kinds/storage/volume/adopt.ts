@@ -4,7 +4,13 @@
  * itself is only read, so a wrong choice loses nothing.
  */
 
-import { cloneSnapshotName, contentUidOf, formatSize, wasCompleted } from '@keelson/shared/model'
+import {
+  cloneSnapshotName,
+  contentUidOf,
+  formatSize,
+  substituteStorageName,
+  wasCompleted,
+} from '@keelson/shared/model'
 import { startOperation } from '../../../operations/index.ts'
 import {
   createDraft,
@@ -76,7 +82,7 @@ export function decideAdoptVolume(state: StateView, command: CommandOf<'AdoptVol
   // foreign copies for its replicas, and overwrite them.
   const volume = withStatus(draft.get('volume', name)!, {
     contentUid: former && stamp.uid,
-    storageName: copy.isNameTaken ? `adopted-${stamp.uid.slice(0, 8)}` : undefined,
+    storageName: copy.isNameTaken ? substituteStorageName(stamp.uid) : undefined,
   })
 
   putVolume(draft, volume)

@@ -150,6 +150,11 @@ export interface GetCaStatusResponse {
 export interface RotateCaRequest {
   /** Validate only. */
   dryRun: boolean;
+  /**
+   * 32 random bytes in lowercase hex, which encrypt the state archive from now on. Save them first.
+   * Without them, the key changes only with RetireCa, and the old one can read the new CA till then.
+   */
+  archiveSecret?: string | undefined;
 }
 
 /** A started rotation. */
@@ -941,13 +946,16 @@ export const GetCaStatusResponse: MessageFns<GetCaStatusResponse> = {
 };
 
 function createBaseRotateCaRequest(): RotateCaRequest {
-  return { dryRun: false };
+  return { dryRun: false, archiveSecret: undefined };
 }
 
 export const RotateCaRequest: MessageFns<RotateCaRequest> = {
   encode(message: RotateCaRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.dryRun !== false) {
       writer.uint32(8).bool(message.dryRun);
+    }
+    if (message.archiveSecret !== undefined) {
+      writer.uint32(18).string(message.archiveSecret);
     }
     return writer;
   },
@@ -973,6 +981,14 @@ export const RotateCaRequest: MessageFns<RotateCaRequest> = {
             message.dryRun = reader.bool();
             continue;
           }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.archiveSecret = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -992,6 +1008,11 @@ export const RotateCaRequest: MessageFns<RotateCaRequest> = {
         : isSet(object.dry_run)
         ? globalThis.Boolean(object.dry_run)
         : false,
+      archiveSecret: isSet(object.archiveSecret)
+        ? globalThis.String(object.archiveSecret)
+        : isSet(object.archive_secret)
+        ? globalThis.String(object.archive_secret)
+        : undefined,
     };
   },
 
@@ -999,6 +1020,9 @@ export const RotateCaRequest: MessageFns<RotateCaRequest> = {
     const obj: any = {};
     if (message.dryRun !== false) {
       obj.dryRun = message.dryRun;
+    }
+    if (message.archiveSecret !== undefined) {
+      obj.archiveSecret = message.archiveSecret;
     }
     return obj;
   },
@@ -1009,6 +1033,7 @@ export const RotateCaRequest: MessageFns<RotateCaRequest> = {
   fromPartial<I extends Exact<DeepPartial<RotateCaRequest>, I>>(object: I): RotateCaRequest {
     const message = createBaseRotateCaRequest();
     message.dryRun = object.dryRun ?? false;
+    message.archiveSecret = object.archiveSecret ?? undefined;
     return message;
   },
 };

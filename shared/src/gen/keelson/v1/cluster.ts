@@ -724,42 +724,6 @@ export interface AcceptDifferencesResponse {
   report: DifferenceReport | undefined;
 }
 
-/** A deletion that 0.5.0 held after a restore. */
-export interface HeldDeletion {
-  /** Such as "volume/data". */
-  subject: string;
-  /** The node that has the data. */
-  node: string;
-  /** What the node would do, such as "delete the replica". */
-  action: string;
-}
-
-/** No fields. */
-export interface ListHeldDeletionsRequest {
-}
-
-/** All held deletions. */
-export interface ListHeldDeletionsResponse {
-  /** In order of their nodes. */
-  deletions: HeldDeletion[];
-}
-
-/** Confirms held deletions. */
-export interface ConfirmHeldDeletionsRequest {
-  /** As ListHeldDeletions returns it. */
-  subject: string;
-  /** Confirms only the deletion on this node; empty for all nodes. */
-  node: string;
-  /** Only validates the request. */
-  dryRun: boolean;
-}
-
-/** The nodes carry the deletions out in the background. */
-export interface ConfirmHeldDeletionsResponse {
-  /** The confirmed deletions. */
-  deletions: HeldDeletion[];
-}
-
 /** Begins a cluster shutdown. */
 export interface ShutDownClusterRequest {
   /** Proceeds although KubeVirt VMs run, or volumes of other clients are attached. */
@@ -4892,406 +4856,6 @@ export const AcceptDifferencesResponse: MessageFns<AcceptDifferencesResponse> = 
   },
 };
 
-function createBaseHeldDeletion(): HeldDeletion {
-  return { subject: "", node: "", action: "" };
-}
-
-export const HeldDeletion: MessageFns<HeldDeletion> = {
-  encode(message: HeldDeletion, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.subject !== "") {
-      writer.uint32(10).string(message.subject);
-    }
-    if (message.node !== "") {
-      writer.uint32(18).string(message.node);
-    }
-    if (message.action !== "") {
-      writer.uint32(26).string(message.action);
-    }
-    return writer;
-  },
-
-  decode(input: BinaryReader | Uint8Array, length?: number): HeldDeletion {
-    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
-    if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error("protobuf decode recursion limit exceeded");
-    }
-    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
-    try {
-      const end = length === undefined ? reader.len : reader.pos + length;
-      const message = createBaseHeldDeletion();
-      while (reader.pos < end) {
-        const tag = reader.uint32();
-        switch (tag >>> 3) {
-          case 1: {
-            if (tag !== 10) {
-              break;
-            }
-
-            message.subject = reader.string();
-            continue;
-          }
-          case 2: {
-            if (tag !== 18) {
-              break;
-            }
-
-            message.node = reader.string();
-            continue;
-          }
-          case 3: {
-            if (tag !== 26) {
-              break;
-            }
-
-            message.action = reader.string();
-            continue;
-          }
-        }
-        if ((tag & 7) === 4 || tag === 0) {
-          break;
-        }
-        reader.skip(tag & 7);
-      }
-      return message;
-    } finally {
-      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
-    }
-  },
-
-  fromJSON(object: any): HeldDeletion {
-    return {
-      subject: isSet(object.subject) ? globalThis.String(object.subject) : "",
-      node: isSet(object.node) ? globalThis.String(object.node) : "",
-      action: isSet(object.action) ? globalThis.String(object.action) : "",
-    };
-  },
-
-  toJSON(message: HeldDeletion): unknown {
-    const obj: any = {};
-    if (message.subject !== "") {
-      obj.subject = message.subject;
-    }
-    if (message.node !== "") {
-      obj.node = message.node;
-    }
-    if (message.action !== "") {
-      obj.action = message.action;
-    }
-    return obj;
-  },
-
-  create<I extends Exact<DeepPartial<HeldDeletion>, I>>(base?: I): HeldDeletion {
-    return HeldDeletion.fromPartial(base ?? ({} as any));
-  },
-  fromPartial<I extends Exact<DeepPartial<HeldDeletion>, I>>(object: I): HeldDeletion {
-    const message = createBaseHeldDeletion();
-    message.subject = object.subject ?? "";
-    message.node = object.node ?? "";
-    message.action = object.action ?? "";
-    return message;
-  },
-};
-
-function createBaseListHeldDeletionsRequest(): ListHeldDeletionsRequest {
-  return {};
-}
-
-export const ListHeldDeletionsRequest: MessageFns<ListHeldDeletionsRequest> = {
-  encode(_: ListHeldDeletionsRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    return writer;
-  },
-
-  decode(input: BinaryReader | Uint8Array, length?: number): ListHeldDeletionsRequest {
-    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
-    if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error("protobuf decode recursion limit exceeded");
-    }
-    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
-    try {
-      const end = length === undefined ? reader.len : reader.pos + length;
-      const message = createBaseListHeldDeletionsRequest();
-      while (reader.pos < end) {
-        const tag = reader.uint32();
-        switch (tag >>> 3) {
-        }
-        if ((tag & 7) === 4 || tag === 0) {
-          break;
-        }
-        reader.skip(tag & 7);
-      }
-      return message;
-    } finally {
-      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
-    }
-  },
-
-  fromJSON(_: any): ListHeldDeletionsRequest {
-    return {};
-  },
-
-  toJSON(_: ListHeldDeletionsRequest): unknown {
-    const obj: any = {};
-    return obj;
-  },
-
-  create<I extends Exact<DeepPartial<ListHeldDeletionsRequest>, I>>(base?: I): ListHeldDeletionsRequest {
-    return ListHeldDeletionsRequest.fromPartial(base ?? ({} as any));
-  },
-  fromPartial<I extends Exact<DeepPartial<ListHeldDeletionsRequest>, I>>(_: I): ListHeldDeletionsRequest {
-    const message = createBaseListHeldDeletionsRequest();
-    return message;
-  },
-};
-
-function createBaseListHeldDeletionsResponse(): ListHeldDeletionsResponse {
-  return { deletions: [] };
-}
-
-export const ListHeldDeletionsResponse: MessageFns<ListHeldDeletionsResponse> = {
-  encode(message: ListHeldDeletionsResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.deletions) {
-      HeldDeletion.encode(v!, writer.uint32(10).fork()).join();
-    }
-    return writer;
-  },
-
-  decode(input: BinaryReader | Uint8Array, length?: number): ListHeldDeletionsResponse {
-    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
-    if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error("protobuf decode recursion limit exceeded");
-    }
-    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
-    try {
-      const end = length === undefined ? reader.len : reader.pos + length;
-      const message = createBaseListHeldDeletionsResponse();
-      while (reader.pos < end) {
-        const tag = reader.uint32();
-        switch (tag >>> 3) {
-          case 1: {
-            if (tag !== 10) {
-              break;
-            }
-
-            message.deletions.push(HeldDeletion.decode(reader, reader.uint32()));
-            continue;
-          }
-        }
-        if ((tag & 7) === 4 || tag === 0) {
-          break;
-        }
-        reader.skip(tag & 7);
-      }
-      return message;
-    } finally {
-      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
-    }
-  },
-
-  fromJSON(object: any): ListHeldDeletionsResponse {
-    return {
-      deletions: globalThis.Array.isArray(object?.deletions)
-        ? object.deletions.map((e: any) => HeldDeletion.fromJSON(e))
-        : [],
-    };
-  },
-
-  toJSON(message: ListHeldDeletionsResponse): unknown {
-    const obj: any = {};
-    if (message.deletions?.length) {
-      obj.deletions = message.deletions.map((e) => HeldDeletion.toJSON(e));
-    }
-    return obj;
-  },
-
-  create<I extends Exact<DeepPartial<ListHeldDeletionsResponse>, I>>(base?: I): ListHeldDeletionsResponse {
-    return ListHeldDeletionsResponse.fromPartial(base ?? ({} as any));
-  },
-  fromPartial<I extends Exact<DeepPartial<ListHeldDeletionsResponse>, I>>(object: I): ListHeldDeletionsResponse {
-    const message = createBaseListHeldDeletionsResponse();
-    message.deletions = object.deletions?.map((e) => HeldDeletion.fromPartial(e)) || [];
-    return message;
-  },
-};
-
-function createBaseConfirmHeldDeletionsRequest(): ConfirmHeldDeletionsRequest {
-  return { subject: "", node: "", dryRun: false };
-}
-
-export const ConfirmHeldDeletionsRequest: MessageFns<ConfirmHeldDeletionsRequest> = {
-  encode(message: ConfirmHeldDeletionsRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.subject !== "") {
-      writer.uint32(10).string(message.subject);
-    }
-    if (message.node !== "") {
-      writer.uint32(18).string(message.node);
-    }
-    if (message.dryRun !== false) {
-      writer.uint32(24).bool(message.dryRun);
-    }
-    return writer;
-  },
-
-  decode(input: BinaryReader | Uint8Array, length?: number): ConfirmHeldDeletionsRequest {
-    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
-    if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error("protobuf decode recursion limit exceeded");
-    }
-    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
-    try {
-      const end = length === undefined ? reader.len : reader.pos + length;
-      const message = createBaseConfirmHeldDeletionsRequest();
-      while (reader.pos < end) {
-        const tag = reader.uint32();
-        switch (tag >>> 3) {
-          case 1: {
-            if (tag !== 10) {
-              break;
-            }
-
-            message.subject = reader.string();
-            continue;
-          }
-          case 2: {
-            if (tag !== 18) {
-              break;
-            }
-
-            message.node = reader.string();
-            continue;
-          }
-          case 3: {
-            if (tag !== 24) {
-              break;
-            }
-
-            message.dryRun = reader.bool();
-            continue;
-          }
-        }
-        if ((tag & 7) === 4 || tag === 0) {
-          break;
-        }
-        reader.skip(tag & 7);
-      }
-      return message;
-    } finally {
-      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
-    }
-  },
-
-  fromJSON(object: any): ConfirmHeldDeletionsRequest {
-    return {
-      subject: isSet(object.subject) ? globalThis.String(object.subject) : "",
-      node: isSet(object.node) ? globalThis.String(object.node) : "",
-      dryRun: isSet(object.dryRun)
-        ? globalThis.Boolean(object.dryRun)
-        : isSet(object.dry_run)
-        ? globalThis.Boolean(object.dry_run)
-        : false,
-    };
-  },
-
-  toJSON(message: ConfirmHeldDeletionsRequest): unknown {
-    const obj: any = {};
-    if (message.subject !== "") {
-      obj.subject = message.subject;
-    }
-    if (message.node !== "") {
-      obj.node = message.node;
-    }
-    if (message.dryRun !== false) {
-      obj.dryRun = message.dryRun;
-    }
-    return obj;
-  },
-
-  create<I extends Exact<DeepPartial<ConfirmHeldDeletionsRequest>, I>>(base?: I): ConfirmHeldDeletionsRequest {
-    return ConfirmHeldDeletionsRequest.fromPartial(base ?? ({} as any));
-  },
-  fromPartial<I extends Exact<DeepPartial<ConfirmHeldDeletionsRequest>, I>>(object: I): ConfirmHeldDeletionsRequest {
-    const message = createBaseConfirmHeldDeletionsRequest();
-    message.subject = object.subject ?? "";
-    message.node = object.node ?? "";
-    message.dryRun = object.dryRun ?? false;
-    return message;
-  },
-};
-
-function createBaseConfirmHeldDeletionsResponse(): ConfirmHeldDeletionsResponse {
-  return { deletions: [] };
-}
-
-export const ConfirmHeldDeletionsResponse: MessageFns<ConfirmHeldDeletionsResponse> = {
-  encode(message: ConfirmHeldDeletionsResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.deletions) {
-      HeldDeletion.encode(v!, writer.uint32(10).fork()).join();
-    }
-    return writer;
-  },
-
-  decode(input: BinaryReader | Uint8Array, length?: number): ConfirmHeldDeletionsResponse {
-    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
-    if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error("protobuf decode recursion limit exceeded");
-    }
-    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
-    try {
-      const end = length === undefined ? reader.len : reader.pos + length;
-      const message = createBaseConfirmHeldDeletionsResponse();
-      while (reader.pos < end) {
-        const tag = reader.uint32();
-        switch (tag >>> 3) {
-          case 1: {
-            if (tag !== 10) {
-              break;
-            }
-
-            message.deletions.push(HeldDeletion.decode(reader, reader.uint32()));
-            continue;
-          }
-        }
-        if ((tag & 7) === 4 || tag === 0) {
-          break;
-        }
-        reader.skip(tag & 7);
-      }
-      return message;
-    } finally {
-      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
-    }
-  },
-
-  fromJSON(object: any): ConfirmHeldDeletionsResponse {
-    return {
-      deletions: globalThis.Array.isArray(object?.deletions)
-        ? object.deletions.map((e: any) => HeldDeletion.fromJSON(e))
-        : [],
-    };
-  },
-
-  toJSON(message: ConfirmHeldDeletionsResponse): unknown {
-    const obj: any = {};
-    if (message.deletions?.length) {
-      obj.deletions = message.deletions.map((e) => HeldDeletion.toJSON(e));
-    }
-    return obj;
-  },
-
-  create<I extends Exact<DeepPartial<ConfirmHeldDeletionsResponse>, I>>(base?: I): ConfirmHeldDeletionsResponse {
-    return ConfirmHeldDeletionsResponse.fromPartial(base ?? ({} as any));
-  },
-  fromPartial<I extends Exact<DeepPartial<ConfirmHeldDeletionsResponse>, I>>(object: I): ConfirmHeldDeletionsResponse {
-    const message = createBaseConfirmHeldDeletionsResponse();
-    message.deletions = object.deletions?.map((e) => HeldDeletion.fromPartial(e)) || [];
-    return message;
-  },
-};
-
 function createBaseShutDownClusterRequest(): ShutDownClusterRequest {
   return { force: false, dryRun: false, stopsPods: undefined };
 }
@@ -7283,30 +6847,6 @@ export const ClusterServiceService = {
       Buffer.from(AcceptDifferencesResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): AcceptDifferencesResponse => AcceptDifferencesResponse.decode(value),
   },
-  /** Always empty since 0.6.0; see GetDifferences. */
-  listHeldDeletions: {
-    path: "/keelson.v1.ClusterService/ListHeldDeletions" as const,
-    requestStream: false as const,
-    responseStream: false as const,
-    requestSerialize: (value: ListHeldDeletionsRequest): Buffer =>
-      Buffer.from(ListHeldDeletionsRequest.encode(value).finish()),
-    requestDeserialize: (value: Buffer): ListHeldDeletionsRequest => ListHeldDeletionsRequest.decode(value),
-    responseSerialize: (value: ListHeldDeletionsResponse): Buffer =>
-      Buffer.from(ListHeldDeletionsResponse.encode(value).finish()),
-    responseDeserialize: (value: Buffer): ListHeldDeletionsResponse => ListHeldDeletionsResponse.decode(value),
-  },
-  /** Always NOT_FOUND since 0.6.0; see AcceptDifferences. */
-  confirmHeldDeletions: {
-    path: "/keelson.v1.ClusterService/ConfirmHeldDeletions" as const,
-    requestStream: false as const,
-    responseStream: false as const,
-    requestSerialize: (value: ConfirmHeldDeletionsRequest): Buffer =>
-      Buffer.from(ConfirmHeldDeletionsRequest.encode(value).finish()),
-    requestDeserialize: (value: Buffer): ConfirmHeldDeletionsRequest => ConfirmHeldDeletionsRequest.decode(value),
-    responseSerialize: (value: ConfirmHeldDeletionsResponse): Buffer =>
-      Buffer.from(ConfirmHeldDeletionsResponse.encode(value).finish()),
-    responseDeserialize: (value: Buffer): ConfirmHeldDeletionsResponse => ConfirmHeldDeletionsResponse.decode(value),
-  },
   /** Checks the consistency of the cluster state and the store. */
   verifyCluster: {
     path: "/keelson.v1.ClusterService/VerifyCluster" as const,
@@ -7345,8 +6885,8 @@ export const ClusterServiceService = {
     responseDeserialize: (value: Buffer): BackupClusterResponse => BackupClusterResponse.decode(value),
   },
   /**
-   * Returns the key with which the cluster state can be recovered from the nodes' archives. It never
-   * changes, and is as secret as a backup.
+   * Returns the key with which the cluster state can be recovered from the nodes' archives. It is as
+   * secret as a backup, and changes with a CA rotation.
    */
   revealArchiveKey: {
     path: "/keelson.v1.ClusterService/RevealArchiveKey" as const,
@@ -7573,10 +7113,6 @@ export interface ClusterServiceServer extends UntypedServiceImplementation {
    * be off. ABORTED if the report has changed. NOT_FOUND for an unknown node.
    */
   acceptDifferences: handleUnaryCall<AcceptDifferencesRequest, AcceptDifferencesResponse>;
-  /** Always empty since 0.6.0; see GetDifferences. */
-  listHeldDeletions: handleUnaryCall<ListHeldDeletionsRequest, ListHeldDeletionsResponse>;
-  /** Always NOT_FOUND since 0.6.0; see AcceptDifferences. */
-  confirmHeldDeletions: handleUnaryCall<ConfirmHeldDeletionsRequest, ConfirmHeldDeletionsResponse>;
   /** Checks the consistency of the cluster state and the store. */
   verifyCluster: handleUnaryCall<VerifyClusterRequest, VerifyClusterResponse>;
   /**
@@ -7587,8 +7123,8 @@ export interface ClusterServiceServer extends UntypedServiceImplementation {
   /** Streams a consistent backup; the client writes it to a file. */
   backupCluster: handleServerStreamingCall<BackupClusterRequest, BackupClusterResponse>;
   /**
-   * Returns the key with which the cluster state can be recovered from the nodes' archives. It never
-   * changes, and is as secret as a backup.
+   * Returns the key with which the cluster state can be recovered from the nodes' archives. It is as
+   * secret as a backup, and changes with a CA rotation.
    */
   revealArchiveKey: handleUnaryCall<RevealArchiveKeyRequest, RevealArchiveKeyResponse>;
   /** Creates a token for nodes to join with. */
@@ -7744,38 +7280,6 @@ export interface ClusterServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: AcceptDifferencesResponse) => void,
   ): ClientUnaryCall;
-  /** Always empty since 0.6.0; see GetDifferences. */
-  listHeldDeletions(
-    request: ListHeldDeletionsRequest,
-    callback: (error: ServiceError | null, response: ListHeldDeletionsResponse) => void,
-  ): ClientUnaryCall;
-  listHeldDeletions(
-    request: ListHeldDeletionsRequest,
-    metadata: Metadata,
-    callback: (error: ServiceError | null, response: ListHeldDeletionsResponse) => void,
-  ): ClientUnaryCall;
-  listHeldDeletions(
-    request: ListHeldDeletionsRequest,
-    metadata: Metadata,
-    options: Partial<CallOptions>,
-    callback: (error: ServiceError | null, response: ListHeldDeletionsResponse) => void,
-  ): ClientUnaryCall;
-  /** Always NOT_FOUND since 0.6.0; see AcceptDifferences. */
-  confirmHeldDeletions(
-    request: ConfirmHeldDeletionsRequest,
-    callback: (error: ServiceError | null, response: ConfirmHeldDeletionsResponse) => void,
-  ): ClientUnaryCall;
-  confirmHeldDeletions(
-    request: ConfirmHeldDeletionsRequest,
-    metadata: Metadata,
-    callback: (error: ServiceError | null, response: ConfirmHeldDeletionsResponse) => void,
-  ): ClientUnaryCall;
-  confirmHeldDeletions(
-    request: ConfirmHeldDeletionsRequest,
-    metadata: Metadata,
-    options: Partial<CallOptions>,
-    callback: (error: ServiceError | null, response: ConfirmHeldDeletionsResponse) => void,
-  ): ClientUnaryCall;
   /** Checks the consistency of the cluster state and the store. */
   verifyCluster(
     request: VerifyClusterRequest,
@@ -7822,8 +7326,8 @@ export interface ClusterServiceClient extends Client {
     options?: Partial<CallOptions>,
   ): ClientReadableStream<BackupClusterResponse>;
   /**
-   * Returns the key with which the cluster state can be recovered from the nodes' archives. It never
-   * changes, and is as secret as a backup.
+   * Returns the key with which the cluster state can be recovered from the nodes' archives. It is as
+   * secret as a backup, and changes with a CA rotation.
    */
   revealArchiveKey(
     request: RevealArchiveKeyRequest,
