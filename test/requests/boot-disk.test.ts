@@ -119,7 +119,20 @@ describe('a VM reinstall', () => {
     await expect(run('ReinstallVirtualMachine', NEW)).rejects.toThrow('has snapshots')
     await run('ReinstallVirtualMachine', { ...NEW, keepVolume: true })
     expect(getVm().status.disks[0]?.volume).toBe('shop/web-root-2')
-    await run('RollbackVirtualMachine', { ...WEB, snapshot: 'monday', restart: true })
+
+    const rollback = { ...WEB, snapshot: 'monday', restart: true }
+    const planned = await cluster.submit(
+      'RollbackVirtualMachine',
+      { ...rollback, dryRun: true },
+      'shop',
+    )
+
+    expect(planned).toMatchObject({
+      detachedVolumes: ['web-root-2'],
+      overwrittenVolumes: ['web-root', 'web-data'],
+    })
+
+    await run('RollbackVirtualMachine', rollback)
     expect(getVm().status.disks[0]?.volume).toBe('shop/web-root')
   })
 

@@ -120,7 +120,7 @@ export const VM_SNAPSHOT_ACTIONS: readonly Action<VmSnapshot>[] = [
     commandOf: ({ meta, spec }, { restart }) =>
       cli('vm rollback', [spec.virtualMachine, meta.name], { restart: restart === 'yes' }),
     async run({ meta, spec }, { restart }, dryRun, { requestId = '' }) {
-      await callApi(rollbackVirtualMachine, {
+      const { overwrittenVolumes } = await callApi(rollbackVirtualMachine, {
         name: spec.virtualMachine,
         snapshot: meta.name,
         restart: restart === 'yes',
@@ -128,7 +128,8 @@ export const VM_SNAPSHOT_ACTIONS: readonly Action<VmSnapshot>[] = [
         requestId,
       })
 
-      return `${meta.name}: data that ${spec.virtualMachine} wrote after ${formatDateTime(meta.createdAt)} UTC is lost`
+      const volumes = overwrittenVolumes.length > 0 ? ` (${overwrittenVolumes.join(', ')})` : ''
+      return `${meta.name}: data that ${spec.virtualMachine} wrote after ${formatDateTime(meta.createdAt)} UTC is lost${volumes}`
     },
   },
   cloneAction(({ meta, spec }: VmSnapshot) => ({

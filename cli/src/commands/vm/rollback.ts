@@ -63,6 +63,10 @@ export const rollback: Verb = defineVerb({
         session.progress.warn(`volume/${volume} is not in the snapshot: the rollback detaches it`)
       }
 
+      for (const volume of response.overwrittenVolumes) {
+        session.progress.note(`the rollback overwrites volume/${volume}`)
+      }
+
       if (dryRun || !wait) {
         const outcome = `${dryRun ? 'would be' : 'is being'} rolled back to vm-snapshot/${snapshot}`
         const json = RollbackVirtualMachineResponse.toJSON(response)

@@ -40,7 +40,7 @@ export const STOP_TIMEOUT_MS = 600_000
 
 /**
  * Starts to roll a VM back to one of its snapshots, beginning by halting the VM. The outcome lists
- * the volumes that the rollback will detach.
+ * the volumes that the rollback will detach, and those that it will overwrite.
  *
  * A retry with the same request ID returns the original operation. A retry without an ID is
  * recognized only while that operation is running.
@@ -104,7 +104,10 @@ export function decideRollbackVm(
 
   draft.put('virtualMachine', name, { ...halted, status: { ...halted.status, rollback } })
   draft.event('Normal', 'VirtualMachineRollback', `vm/${name}`, `to ${command.snapshot}`)
-  return draft.decision({ name, operation, volumes: detached })
+
+  // These include volumes that have left the VM since, such as a boot disk that a reinstall kept.
+  const overwrittenVolumes = snapshot.status.disks.map(({ volume }) => volume)
+  return draft.decision({ name, operation, volumes: detached, overwrittenVolumes })
 }
 
 /** Raises FAILED_PRECONDITION if the rollback would stop a guest without having been asked to. */

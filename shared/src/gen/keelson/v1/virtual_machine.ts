@@ -1433,7 +1433,7 @@ export interface RollbackVirtualMachineResponse {
   operation: string;
   /** Volumes that were attached after the snapshot. The rollback detaches and keeps them. */
   detachedVolumes: string[];
-  /** Volumes that the backup overwrites. */
+  /** Volumes that the snapshot or backup overwrites, also those that have been detached since. */
   overwrittenVolumes: string[];
 }
 
