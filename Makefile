@@ -57,7 +57,7 @@ prerequisites:
 	@test/suites/prerequisites $(if $(ONLY),--without-kubernetes)
 
 lab: node_modules/.installed ## Test replication, power cuts and disk failures on real kernels [ONLY=name]
-	$(if $(filter-out cluster-init cluster-restore dkms %upgrade,$(or $(ONLY),all)),test/lab/image/build --zfs >/dev/null)
+	$(if $(filter-out cluster-init cluster-reinstall cluster-restore dkms %upgrade,$(or $(ONLY),all)),test/lab/image/build --zfs >/dev/null)
 	LAB_FULL=1 vitest run --config test/lab/vitest.config.ts $(ONLY)
 
 operators: prerequisites node_modules/.installed ## Test managed apps and bundles with their real operators [ONLY=name]

@@ -5,6 +5,7 @@ import { WAIT_MS } from './guest-shell.ts'
 
 const DRBD_9 = [
   'cluster-init',
+  'cluster-reinstall',
   'cluster-restore',
   'diskless-resync',
   'failed-disks',
@@ -23,7 +24,7 @@ const DRBD_8 = ['fencing', 'suspend', 'unsent-writes'].map(
   (name) => `test/lab/scenarios/${name}.lab.ts`,
 )
 
-const LINBIT_PACKAGES = ['cluster-init', 'cluster-restore', 'diskless-resync', 'dkms'].map(
+const LINBIT_PACKAGES = ['cluster-init', 'cluster-reinstall', 'diskless-resync', 'dkms'].map(
   (name) => `test/lab/scenarios/${name}.lab.ts`,
 )
 

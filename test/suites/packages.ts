@@ -104,6 +104,7 @@ const INTEGRATION_TOOLS: readonly Tool[] = [
   ['strace', 'strace', ['test/networks/vm-ports']],
   ['systemd-nspawn', 'systemd-container', ['test/lab/containers']],
   ['socat', 'socat', ['test/kubernetes/operators/bundles', POD_ISOLATION, 'test/lab/uml']],
+  ['socat', 'socat', ['test/lab/containers']],
   ['dpkg-scanpackages', 'dpkg-dev', [DKMS]],
   ['expect', 'expect', [DKMS]],
   ['gcc', 'gcc', ['test/lab/uml']],

@@ -1,101 +1,123 @@
-/**
- * Three fresh servers with DRBD 9 and a writing guest lose all etcd members, and later all system
- * disks. Each test continues where the previous one ended.
- */
-import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { type FreshCluster, hostKeyOf, installServer, startFreshCluster } from '../fresh-cluster.ts'
-import { untilRedundant } from './cluster-init-faults.ts'
-import { bridgeUplink, createFirstVm, initCluster } from './cluster-init-setup.ts'
-import { itInFull } from './in-full.ts'
+/** Three nodes with DRBD 9 and a writing guest lose all etcd members. One command recovers. */
+import { mkdir, writeFile } from 'node:fs/promises'
+import { join, resolve } from 'node:path'
+import { expect, it } from 'vitest'
+import { askerOf, untilPhase } from '../../machines/life.ts'
+import { AGENT_DATA } from '../cluster.ts'
+import { type LabHost, startLab } from '../index.ts'
+import { startContainerControlPlane } from './container-control-plane.ts'
+import { createCounterVolume, EMULATION, untilCounting, VM_NODES } from './counter.ts'
+import { isRedundant } from './replicas.ts'
 
-const SLOW = { timeout: 3_600_000 }
-const SERVERS = 'ssh://n1 ssh://n2 ssh://n3'
+const CLI = resolve(import.meta.dirname, '../../../keelson')
+const FLOATING_IP = '198.51.100.106'
 
-/** Behind the guest's image. The time of each synced write is kept in memory. */
-const WRITE_AND_TIME = `trap "" HUP
-  while echo tick | dd of=/dev/vda seek=80000 conv=sync,fsync status=none
-  do cut -d. -f1 /proc/uptime; sleep 1; done >/ticks 2>&1 &`
+/** Only n1 has networks, because OVN is slow on emulated CPUs. */
+const START_SWITCH = `modprobe tun
+  /usr/share/openvswitch/scripts/ovs-ctl --system-id=random start
+  ip link add public0 type veth peer name outside0 && ip link set outside0 up`
+
+/** Notes each second in which the guest has acknowledged a write on its serial console. */
+const RECORD_WRITES = `socat -u UNIX:$(echo /run/keelson/machines/*.console) - 2>/dev/null |
+  while read -r _; do
+    read -r now _ </proc/uptime
+    [ "\${now%.*}" = "\${last-}" ] || echo "\${now%.*}"
+    last=\${now%.*}
+  done >/run/ticks 2>/dev/null &`
 
 /** The control plane is down for far longer. Busy lab nodes stall a guest for some seconds. */
 const LONGEST_GAP_SECONDS = 10
 
-let cluster: FreshCluster
+/** As for a node without SSH. Returns the flags that name the copy. */
+async function copyArchive({ name, ok }: LabHost, workstation: string): Promise<string> {
+  await mkdir(join(workstation, name))
 
-beforeAll(async () => {
-  cluster = await startFreshCluster('cluster-restore')
-  await initCluster(cluster)
-  await createFirstVm(cluster)
-  await bridgeUplink(cluster)
-  await untilRedundant(cluster)
-}, SLOW.timeout)
-afterAll(() => cluster?.[Symbol.asyncDispose]())
+  for (const file of ['node', 'log']) {
+    const text = await ok(`base64 -w0 ${AGENT_DATA}/archive/${file}`)
+    await writeFile(join(workstation, name, file), Buffer.from(text, 'base64'))
+  }
 
-describe('a cluster that has lost', SLOW, () => {
-  it('all etcd members is back after one command, and its guests never pause', async () => {
-    const { keelson, lab, workstation } = cluster
-    const ask = async (line: string) => JSON.parse(await keelson(`${line} -o json`))
-    const guests = (): Promise<string[]> =>
-      Promise.all(lab.hosts.map((host) => host.ok('pgrep ^qemu-system || true')))
+  return `--archive ${name}`
+}
 
-    const { token, userToken } = await ask('cluster token create --user eve --role admin')
-    await keelson('cluster backup create old.backup')
+it('brings everything back, and the guests never pause', { timeout: 3_600_000 }, async () => {
+  await using plane = await startContainerControlPlane()
+  await using lab = await startLab({ ...VM_NODES, name: 'cluster-restore' })
+  const run = (...args: string[]) => plane.run(...args, '--timeout', '10m')
+  const ask = askerOf(run)
+  const untilRedundant = () =>
+    expect
+      .poll(async () => isRedundant((await ask('volume show root')).volume), { interval: 5_000 })
+      .toBe(true)
 
-    await keelson('tenant create shop')
-    await keelson('network update uplink --share')
-    await keelson('network create lan --tenant shop --subnet 10.9.0.0/24')
-    await keelson('vm create app --tenant shop --memory 64MiB --disk 8MiB --network lan')
-    await keelson(
-      'router create edge --tenant shop --network lan --external-network uplink --floating-ip app=10.77.0.106',
-    )
-    await keelson(`cluster token delete ${userToken.id}`)
+  await lab.host('n1').ok(START_SWITCH)
+  await ask('cluster settings set node.offline-after=5m')
+  await plane.join(lab, EMULATION)
+  await createCounterVolume({ lab, run })
+  await ask('vm create web --cpu 1 --memory 16MiB --volume root --node n2')
+  await untilPhase(ask, 'web', 'RUNNING')
+  await untilRedundant()
 
-    const before = { export: await keelson('export'), guests: await guests() }
-    await keelson(`vm ssh web -- '${WRITE_AND_TIME}'`)
+  const writer = lab.host('n2')
+  const { bootCount } = await untilCounting(writer)
+  await writer.ok(RECORD_WRITES)
 
-    for (const host of lab.hosts) {
-      await host.ok('systemctl stop keelson-etcd && rm -r /var/lib/keelson-etcd/member')
-    }
+  await expect
+    .poll(async () => (await ask('node show n1')).node.status.capabilities, { interval: 5_000 })
+    .toEqual(expect.arrayContaining(['bridge', 'network']))
+  await ask('bridge create br-public --node n1 --port public0')
+  await ask(
+    'network create public --physical public --bridge br-public --subnet 198.51.100.0/24 --share',
+  )
 
-    await keelson(`cluster restore ${SERVERS} old.backup --yes`)
-    await untilRedundant(cluster)
+  const { token, userToken } = await ask('cluster token create --user eve --role admin')
+  const asEve = () => plane.site.exec(['env', `KEELSON_TOKEN=${token}`, CLI, 'vm', 'list'])
+  expect((await asEve()).code).toBe(0)
+  await ask('cluster backup create old.backup')
 
-    expect(before.export).toContain('10.77.0.106')
-    expect({ export: await keelson('export'), guests: await guests() }).toEqual(before)
-    expect((await workstation.run(`KEELSON_TOKEN=${token} ./keelson vm list`)).output).toMatch(
-      /token/,
-    )
-    await keelson('vm stop shop/app --force')
+  await ask('tenant create shop')
+  await ask('network create lan --tenant shop --subnet 10.9.0.0/24')
+  await ask(
+    'vm create app --tenant shop --cpu 1 --memory 16MiB --disk 16MiB,class=patient --network lan --node n1',
+  )
+  await ask(
+    `router create edge --tenant shop --network lan --external-network public --floating-ip app=${FLOATING_IP}`,
+  )
+  await untilPhase(ask, 'shop/app', 'RUNNING')
+  await ask(`cluster token delete ${userToken.id}`)
 
-    // The last time is the present, so a write that still hangs shows as a gap too.
-    const times = await keelson(`vm ssh web -- 'cat /ticks; cut -d. -f1 /proc/uptime'`)
-    const seconds = times.trim().split('\n').map(Number)
-    const gaps = seconds.slice(1).map((time, index) => time - seconds[index]!)
-    expect(gaps.length).toBeGreaterThan(LONGEST_GAP_SECONDS)
-    expect(Math.max(...gaps)).toBeLessThanOrEqual(LONGEST_GAP_SECONDS)
+  const observe = async () => ({
+    manifest: (await run('export')).stdout,
+    guests: await Promise.all(lab.hosts.map((host) => host.ok('pgrep ^qemu-system || true'))),
   })
 
-  itInFull('all system disks has its data again on a new cluster', async () => {
-    const { drbdPackages, keelson, lab, setupFlags, workstation } = cluster
+  const before = await observe()
+  expect(before.manifest).toContain(FLOATING_IP)
+  expect(before.guests.map(Boolean)).toEqual([true, true, false])
+  const firstTick = await writer.waitFor('wc -l </run/ticks | grep -vx 0')
 
-    async function checksum(): Promise<string> {
-      await keelson('volume attach web-root --node n1')
-      return lab.host('n1').ok('sha256sum </run/keelson/volumes/web-root')
-    }
+  for (const server of plane.servers) {
+    await server.ok('systemctl stop keelson-etcd && rm -r /var/lib/keelson-etcd/member')
+  }
 
-    await keelson('vm stop web')
-    const before = await checksum()
+  const urls = plane.servers.map(({ url }) => url)
+  const archives = await Promise.all(lab.hosts.map((one) => copyArchive(one, plane.site.directory)))
+  const restored = await ask(`cluster restore ${[...urls, ...archives].join(' ')} old.backup --yes`)
+  expect(JSON.stringify(restored)).toContain('rolled forward')
 
-    for (const host of lab.hosts) {
-      await host.reinstall()
-      await installServer(host, workstation)
-    }
+  await untilRedundant()
+  expect(await observe()).toEqual(before)
+  expect(await asEve()).toMatchObject({ stderr: expect.stringContaining('token is not known') })
 
-    const keys = (await Promise.all(lab.hosts.map(hostKeyOf))).join()
-    const drbd = drbdPackages.map((path) => `--drbd-package ${path}`).join(' ')
-    await keelson(
-      `cluster init ${SERVERS} --adopt-pools --host-key ${keys} ${drbd} ${setupFlags} --yes`,
-    )
-    await keelson('volume adopt web-root')
-    expect(await checksum()).toBe(before)
-  })
+  // The node takes an order about a VM that the backup lacks.
+  await ask('vm stop shop/app --force')
+  await lab.host('n1').waitFor('! pgrep ^qemu-system')
+  expect(await untilCounting(writer)).toMatchObject({ bootCount, surprises: 0 })
+
+  // The last time is the present, so a write that still hangs shows as a gap too.
+  const times = await writer.ok(`tail -n +${firstTick} /run/ticks; cut -d. -f1 /proc/uptime`)
+  const seconds = times.split('\n').map(Number)
+  const gaps = seconds.slice(1).map((time, index) => time - seconds[index]!)
+  expect(gaps.length).toBeGreaterThan(LONGEST_GAP_SECONDS)
+  expect(Math.max(...gaps)).toBeLessThanOrEqual(LONGEST_GAP_SECONDS)
 })

@@ -1,6 +1,6 @@
 /** `cluster restore` over SSH, on real systemd, etcd, coordinators and agents in containers. */
 import { execFileSync } from 'node:child_process'
-import { copyFile, writeFile } from 'node:fs/promises'
+import { copyFile, readFile, writeFile } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { type CommandResult, type Containers, startContainers } from '../containers.ts'
@@ -96,6 +96,11 @@ describe('one server with etcd', () => {
   withCluster(['a'], () => setUpEtcd(['a']))
 
   it('rolls forward after a backup was loaded as it is, and etcd was destroyed', async () => {
+    await keelson('cluster upgrade --release this.tgz --no-agents')
+    const key = await keelson('cluster archive-key export')
+    const saved = join(lab.directory, `.config/keelson/archive-${key.split(':')[1]}.key`)
+    expect(await readFile(saved, 'utf8')).toBe(key)
+
     await keelson('cluster backup create old.backup')
     await keelson('tenant create shop')
     await keelson('cluster restore @a old.backup --without-archive --yes')

@@ -83,6 +83,10 @@ it('"cluster init" finishes setting up one server after being killed at each ste
   expect(await keelson('cluster', 'init', url('a'), ...initFlags)).toContain('do not fail over')
   expect(await keelson('volume', 'list', '-o', 'name')).toBe('')
   expect(await keelson('cluster', 'init', url('a'), ...initFlags)).toContain('nothing was changed')
+
+  const key = await keelson('cluster', 'archive-key', 'export')
+  const saved = join(site.directory, `.config/keelson/archive-${key.split(':')[1]}.key`)
+  expect(await readFile(saved, 'utf8')).toBe(key)
 })
 
 it('"cluster reset" resets a partly set up cluster, unless it has a volume', async () => {

@@ -29,6 +29,12 @@
   versions: [lab/linux, drbd9]
   leavesOut: Failover with the default ping timeout; losing the writer during a move; migration between diskless nodes with quorum on
 
+- integration: Lost etcd under running guests
+  suites: [cluster-restore]
+  real: DRBD 9, LVM, libvirt and OVN; systemd, sshd and etcd in containers
+  versions: [lab/linux, drbd9, systemd-container]
+  leavesOut: Coordinators on the nodes; copying the archives over SSH; traffic to the floating IP
+
 - integration: Resync under a diskless writer
   suites: [diskless-resync]
   real: DRBD 9, LINBIT's drbd-utils
@@ -112,7 +118,7 @@
   leavesOut: Physical BMCs
 
 - integration: Three-server setup
-  suites: [cluster-init, cluster-restore]
+  suites: [cluster-init, cluster-reinstall]
   real: Debian 13 with `sudo` and default timeouts, etcd, DRBD 9 with LINBIT's tools and units, LVM, OVN, WireGuard
   simulated: guest image
   versions: [drbd9, linbit/drbd-utils, fresh/systemd]
