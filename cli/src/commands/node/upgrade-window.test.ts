@@ -51,3 +51,20 @@ it.each([
 it.each([PREVIOUS, '0.100.0', '10.0.0', ''])('accepts a node with agent "%s"', (version) => {
   expect(() => requireUpgradeWindow(statusWith({}), [nodeWith(version)])).not.toThrow()
 })
+
+it.each(['RestoreAwaitsNode', 'RestoreHoldsDeletions', 'VmUnmanaged'])(
+  '"cluster upgrade" refuses before any login while a restore is open with %s',
+  async (reason) => {
+    const findings = [{ reason, summary: 'It waits', command: 'keelson cluster deletions list' }]
+    cluster.services = {
+      cluster: { getClusterStatus: async () => ({ status: statusWith({ findings }) }) },
+      nodes: { listNodes: async () => ListNodesResponse.fromPartial({}) },
+    }
+
+    const { code, stderr } = await cluster.run('cluster upgrade')
+
+    expect(code).not.toBe(0)
+    expect(stderr).toContain('It waits: keelson cluster deletions list')
+    expect(stderr).toContain(`use the CLI of ${PREVIOUS}`)
+  },
+)
