@@ -9,7 +9,14 @@ import type { Lab } from '../index.ts'
 import { readSum, write } from './data.ts'
 import { createJournal } from './journal.ts'
 import { isolate, rejoin } from './partitions.ts'
-import { diskfulNodes, hasNoDifferences, isEqual, isRedundant, writesAlone } from './replicas.ts'
+import {
+  diskfulNodes,
+  hasNoDifferences,
+  isEqual,
+  isFullyConnected,
+  isRedundant,
+  writesAlone,
+} from './replicas.ts'
 import { type StorageCluster, startStorageCluster } from './storage-cluster.ts'
 
 let storage: StorageCluster
@@ -123,7 +130,7 @@ describe('three replicas', () => {
     await host('n1').ok(`${block} seek=1`)
 
     await cluster.startAgent('n1')
-    await cluster.untilVolume('gap', (volume) => !isEqual(volume))
+    await cluster.untilVolume('gap', (volume) => !isFullyConnected(volume, 'n1'))
     lab.heal('n1', 'n3')
 
     await cluster.untilVolume('gap', isRedundant)
