@@ -44,6 +44,8 @@ export const GUARDS = {
   failoverDelayMs: coordinator('vms/vm/failover-delay', 0),
   whyReplicasDiffer: coordinator('cluster/history/compare-replicas'),
   findClaim: coordinator('cluster/history/check'),
+  leavesGap: { file: 'coordinator/src/store/archive/tail.ts', permit: false },
+  continuesLog: { file: 'shared/src/archive/frames.ts', permit: true },
   startWatchdog: agent('vms/watchdog/watchdog', { isFenced: () => false, stop: () => undefined }),
   mayBePrimary: agent('storage/volumes/plan-resource', true),
   mayResyncFromStalePeer: agent('storage/drbd/sync-source', false),
@@ -68,6 +70,9 @@ export const MUTANTS: Readonly<Record<string, Record<string, readonly GuardName[
     'remove a needed replica and forget its writes': ['whyNotRemovable', 'retiredHolders'],
     'delete a replica without retiring it': ['hasNoWritesOfItsOwn'],
     'delete a lost node without consent': ['mayHaveOnlyCopy'],
+  },
+  recovery: {
+    'append to an archive that lacks transactions': ['leavesGap', 'continuesLog'],
   },
   'no-log': {
     'give orders to a node that is ahead': ['findClaim'],

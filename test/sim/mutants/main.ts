@@ -6,7 +6,7 @@ import { disabled, instrumentGuards, reached, unwrapped } from './instrument.ts'
 const FAULT_MS = 120_000
 /** A failed assertion in the product does not count: the checks on the world must find the bug. */
 const VIOLATION =
-  /^(lost writes|stale \w+|two \w+|living node|unrecorded sole copy|different replicas|diskless primary):/
+  /^(lost writes|stale \w+|two \w+|living node|unrecorded sole copy|different replicas|diskless primary|wrong replay):/
 
 const { values } = parseArgs({
   options: {

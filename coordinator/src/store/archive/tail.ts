@@ -84,11 +84,16 @@ export function createLogTail(sealer: Sealer, start: LogMark, keptBytes = KEPT_B
     reaches(revision) {
       // Sealing may drop frames, and must not do so between this answer and `framesAfter`.
       seal()
-      return revision >= oldestRevision
+      return !leavesGap(revision, oldestRevision)
     },
     framesAfter(revision) {
       seal()
       return frames.slice(frames.findLastIndex((frame) => frame.revision <= revision) + 1)
     },
   }
+}
+
+/** Whether a log that ends at `revision` lacks transactions from before the oldest held state. */
+function leavesGap(revision: number, oldestRevision: number): boolean {
+  return revision < oldestRevision
 }
