@@ -1,4 +1,4 @@
-/** A CA rotation ends the access of earlier keys and backups, and no moment of it is unrecoverable. */
+/** A CA rotation locks earlier keys and backups out, and is recoverable at every moment. */
 import { createHash, hkdfSync } from 'node:crypto'
 import { deriveReplicationKey } from '@keelson/coordinator/auth/authority'
 import { RECORD_SCHEMAS } from '@keelson/coordinator/state'

@@ -12,7 +12,7 @@ import type { StateView } from '../state/index.ts'
 export interface LastRevision {
   /** Whether the state is older than that, and no leader has noticed it. */
   isRolledBack(state: StateView): boolean
-  /** Takes the present state of a leader or a standby. Raises if the term ends or the disk is full. */
+  /** Takes the state of a leader or a standby. Raises if the term ends or the disk is full. */
   note(term: Term): Promise<void>
 }
 

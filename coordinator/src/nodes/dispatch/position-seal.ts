@@ -28,7 +28,7 @@ export function isSealed(state: StateView, position: SealedPosition): boolean {
   return isSameSeal(position.seal, sealPosition(state, position).seal)
 }
 
-/** The revocations that a node remembers; none unless a coordinator of this cluster has listed them. */
+/** The revocations that a node remembers; none unless a coordinator has sealed them. */
 export function readRevocations(
   state: StateView,
   position: SealedPosition | undefined,

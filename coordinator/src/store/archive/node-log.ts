@@ -25,7 +25,7 @@ export interface NodeLog {
 /** A log of this cluster that was encrypted with a secret which the key lacks. */
 export interface LockedLog {
   readonly node: string
-  /** Not authenticated. An agent gains nothing by altering it that cutting its log would not give. */
+  /** Not authenticated. Altering it gives an agent no more than cutting its log. */
   readonly last: ArchiveHeader
   readonly apply?: undefined
 }

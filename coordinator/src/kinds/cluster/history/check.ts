@@ -40,7 +40,7 @@ export function decideCheckHistory(
   return draft.decision({ name })
 }
 
-/** Whether a Hello is the first proof that the state has lost changes, and no restore explains it. */
+/** Whether a Hello is the first proof of lost changes that no restore explains. */
 export function showsRollback(state: StateView, hello: Hello, isSealed: boolean): boolean {
   const node = state.table('node').get(hello.node)
   if (!node || !isMember(state, node, hello)) return false
