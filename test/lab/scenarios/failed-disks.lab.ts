@@ -107,18 +107,19 @@ it('continues if a peer loses power, although it has no other that is in sync', 
   lab.heal(writer, behind)
   await host(behind).waitFor("drbdsetup status triple | grep -q ' disk:Inconsistent'")
 
-  let hasLostPower: Promise<void> | undefined
-  const stallsMs = await Promise.all(
-    [pair, triple].map(({ journal }) =>
-      journal.measureStallMs(async () => {
-        hasLostPower ??= host(lost).powerCut()
-        await hasLostPower
-        await cluster.untilVolume(journal.volume, writesAlone(writer))
-      }),
-    ),
-  )
+  let tripleMs = 0
+  const pairMs = await pair.journal.measureStallMs(async () => {
+    tripleMs = await triple.journal.measureStallMs(async () => {
+      await host(lost).powerCut()
 
-  process.stdout.write(`The writers stalled for ${stallsMs.map(Math.round).join(' and ')} ms\n`)
+      for (const volume of ['pair', 'triple']) {
+        await cluster.untilVolume(volume, writesAlone(writer))
+      }
+    })
+  })
+
+  const stalls = [pairMs, tripleMs].map(Math.round).join(' and ')
+  process.stdout.write(`The writers stalled for ${stalls} ms\n`)
 
   await keelson('volume sync resume triple')
   await host(lost).boot()
