@@ -1,12 +1,12 @@
 /**
- * Restarts the initial sync of a new DRBD 9 replica that some of its peers refuse.
+ * Syncs a replica from empty metadata, because its peers refuse it as "unrelated data".
  *
- * A new replica adopts the bitmap UUID of its first sync source. On the node that skipped the
- * volume's initial sync, that is a random UUID which no other node knows, so the others reject the
- * replica as "unrelated data". That node does know their UUID, so syncing from them first works.
+ * On DRBD 9, a new replica adopts the bitmap UUID of its first sync source. On the node that
+ * skipped the initial sync, that is a random UUID which no other node knows, so the others reject
+ * the replica. That node does know their UUID, so syncing from them first works.
  */
 import { isLinked } from '@keelson/shared/model'
-import type { ResourceContext } from './context.ts'
+import { drbdadm, type ResourceContext } from './context.ts'
 import { resetMetadata } from './create-metadata.ts'
 import { findPeer, isSyncTarget } from './plan.ts'
 
@@ -60,4 +60,17 @@ export async function restartInitialSync(resource: ResourceContext): Promise<voi
   await resource.settle((state) =>
     connectedPeers.every(({ nodeId }) => findPeer(state, nodeId)?.connection !== 'StandAlone'),
   )
+}
+
+/** Resets a replica on DRBD 8.4. The planner then connects it, and DRBD copies every block. */
+export async function resetUnrelatedData(resource: ResourceContext): Promise<void> {
+  const { config, context, signal } = resource
+  context.warn(`resyncing all of volume ${config.name}, because its peer does not know this data`)
+
+  await context.tools.setup(['detach', String(config.minor)], { signal })
+  await resetMetadata(resource)
+  await resource.remember({ discardOffers: 0 })
+
+  await drbdadm(resource, 'attach')
+  await resource.settle((kernel) => kernel?.device?.disk === 'Inconsistent')
 }

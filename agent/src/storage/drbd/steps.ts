@@ -33,10 +33,10 @@ import {
   promoteInNewGeneration,
 } from './preparation.ts'
 import { copiesOf } from './quorum-setting.ts'
-import { restartInitialSync } from './restart-sync.ts'
+import { resetUnrelatedData, restartInitialSync } from './restart-sync.ts'
 import { setQuorum } from './set-quorum.ts'
 import { awaitsSyncSource } from './sync-source.ts'
-import { discardOffersAfterNext, resetUnrelatedData } from './unrelated-data.ts'
+import { discardOffersAfterNext } from './unrelated-data.ts'
 
 /** Longer than a peer takes to check a resync, and to start resending skipped writes. */
 const RESEND_WAIT_MS = 10_000

@@ -1,12 +1,10 @@
 /**
- * Resyncs a DRBD 8.4 replica that is to give up its data, but that its peer keeps refusing.
+ * Decides when a DRBD 8.4 replica that is to give up its data needs empty metadata. Pure.
  *
  * DRBD 8.4 remembers only the last few data generations, and each resync uses one up. A replica
  * that was retired during a move can therefore return as "unrelated data", which
  * `--discard-my-data` does not resolve. Only a replica with empty metadata is then accepted.
  */
-import { drbdadm, type ResourceContext } from './context.ts'
-import { resetMetadata } from './create-metadata.ts'
 import type { RoleInput } from './plan-role.ts'
 
 /** The peer may refuse once because it has not applied its own configuration yet. */
@@ -29,17 +27,4 @@ export function discardOffersAfterNext({ kernel, record }: RoleInput): number {
 /** DRBD waits for an absent peer, and gives up only on one that has answered. */
 function isTurnedAway(kernel: RoleInput['kernel']): boolean {
   return kernel?.peers.every(({ connection }) => connection === 'StandAlone') ?? false
-}
-
-/** Gives the replica empty metadata. The planner then connects it, and DRBD copies every block. */
-export async function resetUnrelatedData(resource: ResourceContext): Promise<void> {
-  const { config, context, signal } = resource
-  context.warn(`resyncing all of volume ${config.name}, because its peer does not know this data`)
-
-  await context.tools.setup(['detach', String(config.minor)], { signal })
-  await resetMetadata(resource)
-  await resource.remember({ discardOffers: 0 })
-
-  await drbdadm(resource, 'attach')
-  await resource.settle((kernel) => kernel?.device?.disk === 'Inconsistent')
 }

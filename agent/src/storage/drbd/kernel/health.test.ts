@@ -66,7 +66,7 @@ describe('detection of stuck DRBD states', () => {
       1,
       'reconnect',
     ],
-    ['reconnects if a resync makes no progress', resource(copying), 5, 'reconnect'],
+    ['reconnects if a resync makes no progress', resource(copying), 1, 'reconnect'],
     [
       'reconnects if a bitmap exchange never ends',
       resource({ replication: 'WFBitMapS' }),
@@ -83,7 +83,7 @@ describe('detection of stuck DRBD states', () => {
     [
       'reconnects if a resync stays paused without a reason',
       resource({ ...waiting, syncSuspended: [] }),
-      5,
+      1,
       'reconnect',
     ],
     ['ignores a paused resync', resource({ ...waiting, syncSuspended: ['user'] }), 0, undefined],
@@ -191,8 +191,11 @@ describe('detection of stuck DRBD states', () => {
     })
 
     it('is not reported as stuck while it resyncs from the Secondary peer', () => {
-      const syncing = { ...stuck, peers: [{ ...PEER, ...copying }, primary] }
-      expect(remediesAfter(lasting(syncing, 4))).toEqual([])
+      const minutes = [4, 3, 2, 1].map((outOfSyncBytes) => [
+        { ...stuck, peers: [{ ...PEER, ...copying, outOfSyncBytes }, primary] },
+      ])
+
+      expect(remediesAfter(minutes)).toEqual([])
     })
 
     it('is reported as stuck, but not reconnected, while it is Primary itself', () => {

@@ -192,7 +192,7 @@ function findPeerSymptom(
   if (!isResyncing(peer) && !isPausedByNothing) return undefined
 
   const text = `has a stalled resync with ${peerName}`
-  return { resource, text, ...reconnectIfSafe, graceMs: 5 * MINUTE_MS, progress: outOfSyncBytes }
+  return { resource, text, ...reconnectIfSafe, graceMs: MINUTE_MS, progress: outOfSyncBytes }
 }
 
 function isResyncing({ replication }: KernelPeer): boolean {

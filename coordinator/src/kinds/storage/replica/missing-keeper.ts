@@ -8,6 +8,7 @@ import {
   createDraft,
   dataReplicas,
   isProvableWithout,
+  isReplicated,
   recordedCopies,
   type Stamp,
   type StateView,
@@ -53,9 +54,7 @@ export function* missingKeeperWrites(
 }
 
 function withPossibleGrants(original: Volume, missing: readonly string[], now: number): Volume {
-  const { meta, status } = original
-  const isReplicated = status.replicas.some(({ drbdNodeId }) => drbdNodeId !== undefined)
-  if (!isReplicated || meta.deletionRequestedAt !== undefined) return original
+  if (!isReplicated(original) || original.meta.deletionRequestedAt !== undefined) return original
 
   const holders = possibleSoleCopies(original, missing)
   let volume = original
