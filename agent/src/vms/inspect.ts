@@ -27,6 +27,8 @@ export interface TrackedVm extends RunCandidate {
   power?: DomainPowerState | undefined
   /** When the VM last migrated to this node, in epoch milliseconds. */
   arrivedAt?: number | undefined
+  /** The status of the last pause by a disk error, and when the agent resumed the guest. */
+  diskFault?: { readonly message: string; readonly at: number }
   /** libvirt has a domain with this uid that the agent did not define. */
   isForeign?: boolean
   /** As of the last inspection. */
@@ -63,6 +65,8 @@ const DISK_COPY_POLL_MS = 1_000
 const RETRY_POLL_MS = 5_000
 /** The guest agent is not queried for this long after a live migration, so the guest catches up. */
 const SETTLE_MS = 1_000
+/** A resumed guest notices a lasting disk error only at its next write. */
+const DISK_FAULT_SHOWN_MS = 15_000
 /** Steps during which the VM keeps its last reported status. */
 const UNREPORTED_STEPS: ReadonlySet<VmAction['type']> = new Set([
   'AbortDiskCopy',
@@ -114,7 +118,8 @@ export async function inspectVm(
     .linkDisplay(input)
     .catch((err) => options.log.warn({ err, uid }, 'cannot link the VNC socket'))
 
-  const plan = runPlanners(input)
+  const plan = withRecentDiskFault(runPlanners(input), vm, now)
+  if (plan.step?.type === 'Resume') vm.diskFault = { message: plan.message, at: now }
 
   // A step is due. Its report has no guest IP addresses, hence the empty map.
   if (plan.step) {
@@ -188,6 +193,20 @@ function runPlanners(input: VmPlanInput): VmPlan {
     planMigration(input) ??
     planVm(input)
   )
+}
+
+/** Keeps a guest on a full pool from being Ready between two of its failing writes. */
+function withRecentDiskFault(plan: VmPlan, { diskFault }: TrackedVm, now: number): VmPlan {
+  if (!diskFault || plan.phase !== 'Ready' || plan.state !== 'Running') return plan
+  if (Math.abs(now - diskFault.at) >= DISK_FAULT_SHOWN_MS) return plan
+
+  const message = diskFault.message.replace('until this is fixed', 'moments ago, and resumed')
+  const nextAt = Math.min(
+    plan.nextAt ?? Number.POSITIVE_INFINITY,
+    diskFault.at + DISK_FAULT_SHOWN_MS,
+  )
+
+  return { ...plan, phase: 'Pending', message, nextAt }
 }
 
 /** Whether the VM's live migration to this node ended moments ago, or is yet to be reported. */

@@ -19,3 +19,24 @@ it('restarts a guest whose volume DRBD has demoted by force', () =>
     reconnectAgent()
     await until(() => isWriting('web'))
   }))
+
+it('shows a guest on a full pool as paused also between its writes, until there is space', () =>
+  runScenario({}, async ({ createVm, faults, isWriting, state, until, wait }) => {
+    const ready = () =>
+      state()
+        .virtualMachines.get('web')!
+        .status.conditions.find(({ type }) => type === 'Ready')!
+
+    const node = await createVm('web', 1)
+    const freeSpace = faults.fillPool(node)
+    await wait(5_000)
+
+    const { lastTransitionAt } = ready()
+    await wait(120_000)
+    expect(ready()).toMatchObject({ status: 'False', lastTransitionAt })
+    expect(ready().message).toContain(`free space on ${node}`)
+
+    freeSpace()
+    await until(() => isWriting('web'))
+    expect(await until(() => ready().status === 'True')).toBeLessThan(20_000)
+  }))

@@ -1,6 +1,6 @@
 /** The domains and QEMU processes of a simulated node. They outlive its agent. */
 import { basename } from 'node:path'
-import { KeelsonError } from '@keelson/shared/errors'
+import { isCode, KeelsonError } from '@keelson/shared/errors'
 import type { Clock } from '@keelson/shared/runtime'
 import type {
   ObservedDomain,
@@ -24,6 +24,8 @@ export interface GuestDisk {
   isWriting: boolean
   /** When a write last completed, in epoch milliseconds. */
   writtenAt: number
+  /** Whether the last write found no space. */
+  isFull?: boolean
   mirror?: { readonly path: string; readonly device: Device; isReady: boolean } | undefined
 }
 
@@ -115,7 +117,10 @@ export function createHypervisor(options: HypervisorOptions): Hypervisor {
     try {
       await journal.write(disk.device, () => isAlive(guest))
       disk.writtenAt = clock.now()
-    } catch {
+      disk.isFull = false
+    } catch (error) {
+      disk.isFull = isCode(error, 'RESOURCE_EXHAUSTED')
+
       // The disks have the error policy "stop".
       setPaused(guest, guest.pausedBy ?? 'Disk')
     }

@@ -224,6 +224,9 @@ export function observe(hypervisor: Hypervisor, uid: string): ObservedDomain | u
   return {
     ...guest.definition,
     power,
+    faults: new Map(
+      guest.disks.filter(({ isFull }) => isFull).map(({ config }) => [config.target, 'no space']),
+    ),
     metadata: (defined ?? guest.definition).metadata,
     disks: guest.disks.map(({ config, mirror }) => ({
       ...config,

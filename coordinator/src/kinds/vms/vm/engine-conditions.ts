@@ -60,7 +60,7 @@ export function engineConditions(
   return isPlaced ? [ready, migratable] : [ready]
 }
 
-/** A guest that is paused in a handover waits for the other node that has its volumes attached. */
+/** A paused guest waits for space, or in a handover for the other node that has its volumes. */
 function withVolumeRemedy(
   state: StateView,
   { status }: VirtualMachine,
@@ -68,12 +68,14 @@ function withVolumeRemedy(
 ): DerivedCondition {
   if (ready.reason !== 'Paused') return ready
 
-  const obstacle = status.disks
-    .flatMap(({ volume }) => state.volumes.get(volume) ?? [])
-    .map((volume) => whyNotWritable(state, volume))
-    .find(Boolean)
+  const volumes = status.disks.flatMap(({ volume }) => state.volumes.get(volume) ?? [])
+  const obstacle = volumes.map((volume) => whyNotWritable(state, volume)).find(Boolean)
+  const forSpace = ready.message.includes(' is full')
+    ? `free space on ${status.node}: keelson pool list`
+    : undefined
 
-  return obstacle ? { ...ready, message: `${ready.message}; ${obstacle.remedy}` } : ready
+  const remedy = obstacle?.remedy ?? forSpace
+  return remedy ? { ...ready, message: `${ready.message}; ${remedy}` } : ready
 }
 
 const READY_PHASES: ReadonlySet<VirtualMachinePhase> = new Set(['Running', 'Migrating'])
