@@ -1,7 +1,7 @@
 /** Controller that ends expired dual-primary attachments and finishes deferred detaches. */
 import { isDetaching, type Volume } from '@keelson/shared/model'
 import type { Clock } from '@keelson/shared/runtime'
-import { type Admission, expiredAttachment } from '../kinds/index.ts'
+import { type Admission, abandonedAttachment, expiredAttachment } from '../kinds/index.ts'
 import { createSelection } from '../state/index.ts'
 import type { Pipeline } from '../store/commit/index.ts'
 import { type IsolationDeps, submitInBatches } from './isolation.ts'
@@ -22,12 +22,14 @@ const shared = createSelection(({ status: { attachments = [] } }: Volume) =>
 
 const detaching = createSelection(isDetaching)
 
-/** Ends second attachments whose time is over, and those that a VM has released. */
+/** Ends second attachments whose time is over or whose node is lost, and those that a VM has released. */
 export async function expireAttachments(deps: AttachmentDeps): Promise<void> {
   const { admission, clock, pipeline } = deps
   const names: string[] = []
   for (const volume of shared(pipeline.state.volumes)) {
-    if (expiredAttachment(volume, clock.now())) names.push(volume.meta.name)
+    const now = clock.now()
+    const due = expiredAttachment(volume, now) ?? abandonedAttachment(pipeline.state, volume, now)
+    if (due) names.push(volume.meta.name)
   }
 
   await submitInBatches(deps, names, {

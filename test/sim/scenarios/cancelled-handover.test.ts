@@ -80,3 +80,25 @@ it('asks to fence the isolated source of a cancelled migration on DRBD 8.4, and 
     expect(await until(() => isWriting('web'))).toBeLessThan(30_000)
     await expectRepaired(scenario)
   }))
+
+it.each(['isolate', 'powerOff'] as const)(
+  'restarts a VM on the rebooted source of a cancelled migration, after %s of its target',
+  (fault) =>
+    runScenario({}, async (scenario) => {
+      const { createVm, faults, guestsOf, host, isWriting, run, state, until } = scenario
+      const source = await createVm('web', 3)
+      await run('MoveVirtualMachine', { name: 'web', toNode: '' })
+
+      const { name } = state().runningOperation('VirtualMachineMove', 'vm/web')!.meta
+      const target = state().virtualMachines.get('web')!.status.targetNode
+      await until(() => host(target).vms.guests.size > 0, 1)
+      faults[fault](target)
+      await run('CancelOperation', { name })
+      faults.powerOff(source)()
+      await scenario.wait(5_000)
+
+      expect(await until(() => isWriting('web'))).toBeLessThan(60_000)
+      expect(guestsOf('web')).toEqual([source])
+      await expectRepaired(scenario)
+    }),
+)

@@ -9,6 +9,7 @@ import { findConflict, requireNoConflict } from '../../../operations/index.ts'
 import { createDraft, type Draft, isReplicated, type StateView } from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
 import { findNode, findVolume, isOnline, refuseStillDeleting } from '../../common/lookup.ts'
+import { mayHoldVm } from '../../common/possible-guests.ts'
 import { refuseVolume, refuseVolumeInUse } from '../../common/refuse.ts'
 import { showsAllWrites } from '../replica/current-replicas.ts'
 import { findReplica, withStatus } from '../replica/status.ts'
@@ -251,7 +252,7 @@ function detach(
   )
 }
 
-/** Ends expired dual-primary attachments. Those that cannot end now are retried later. */
+/** Ends expired and abandoned dual-primary attachments. Those that cannot end now are retried later. */
 export function decideExpireAttachments(
   state: StateView,
   { stamp, volumes }: CommandOf<'ExpireAttachments'>,
@@ -259,11 +260,17 @@ export function decideExpireAttachments(
   const draft = createDraft(state, stamp)
   for (const name of volumes) {
     const volume = state.volumes.get(name)
-    const expired = expiredAttachment(volume, stamp.now)
+    if (!volume || findConflict(state, volumeSubject(volume), 'detach')) continue
+
+    const abandoned = abandonedAttachment(state, volume, stamp.now)
+    if (abandoned) {
+      detach(draft, volume, ({ node }) => node === abandoned.node)
+      continue
+    }
 
     // An offline node could not confirm the detach.
-    if (!volume || !expired || !isOnline(state, expired.node)) continue
-    if (findConflict(state, volumeSubject(volume), 'detach')) continue
+    const expired = expiredAttachment(volume, stamp.now)
+    if (!expired || !isOnline(state, expired.node)) continue
 
     detach(draft, volume, ({ node }) => node === expired.node)
 
@@ -278,5 +285,31 @@ export function decideExpireAttachments(
 export function expiredAttachment(volume: Volume | undefined, now: number): Attachment | undefined {
   return volume?.status.attachments?.find(
     ({ expiresAt }) => expiresAt !== undefined && expiresAt <= now,
+  )
+}
+
+/**
+ * The one of two attachments whose node is offline, cannot write and has no use for it any more.
+ * That node cannot release it, and the other would get neither a promotion nor a grant beside it.
+ */
+export function abandonedAttachment(
+  state: StateView,
+  volume: Volume,
+  now: number,
+): Attachment | undefined {
+  const { attachments = [] } = volume.status
+  if (attachments.length < 2) return undefined
+
+  const vms = [...state.nodeIndex.vmsOf(volume.meta.name)]
+  const hasLeft = (vm: string, node: string): boolean =>
+    state.virtualMachines.get(vm)?.status.node !== node && !mayHoldVm(state, vm, node)
+
+  const isUnused = (node: string): boolean =>
+    expiredAttachment(volume, now)?.node === node ||
+    (vms.length > 0 && vms.every((vm) => hasLeft(vm, node)))
+
+  return attachments.find(
+    ({ node }) =>
+      !isOnline(state, node) && isUnused(node) && isWriterFencedOrOutvoted(state, volume, node),
   )
 }
