@@ -336,3 +336,33 @@ it('promises no restart to a VM that has lost one disk and has the sole copy of 
     )
     await expectRepaired(scenario)
   }))
+
+it('names the node with the data if a VM is left on a node whose unsynced replica has gone', () =>
+  runScenario({ drbd: 8 }, async (scenario) => {
+    const { faults, run, state, until, wait } = scenario
+    const [home = '', fromNode = '', toNode = ''] = await createRemoteVm(scenario)
+    faults.cutLink(home, toNode)
+    await run('MoveReplica', { volume: 'web-root', fromNode, toNode, toPool: '' })
+    await wait(5_000)
+
+    faults.powerOff(fromNode)
+    const boot = faults.powerOff(home)
+    await until(() => state().nodes.get(home)?.status.phase === 'Offline')
+    await run('ConfirmNodeOff', { node: home, why: 'test' })
+    await until(() => state().virtualMachines.get('web')?.status.node === toNode)
+
+    boot()
+    await wait(3_000)
+    await run('CancelOperation', { name: statusOf(scenario, 'web-root').move!.operation })
+    await until(
+      () =>
+        !nodesOf(scenario, 'web-root').slice(0, 2).includes(toNode) && !kernelOf(scenario, toNode),
+    )
+    faults.powerOff(home)
+    await wait(30_000)
+
+    const { conditions, node } = state().virtualMachines.get('web')!.status
+    expect(node).toBe(toNode)
+    expect(JSON.stringify(conditions)).toMatch(new RegExp(`diskless clients.*bring [^"]*${home}`))
+    await expectRepaired(scenario)
+  }))

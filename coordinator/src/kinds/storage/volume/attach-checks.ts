@@ -115,8 +115,8 @@ function requireLocalData(
   )
 }
 
-/** What ends the wait of an incomplete replica, if no online replica could resync it. */
-function remedyForNoData(state: StateView, volume: Volume): readonly string[] {
+/** What ends the wait if no online replica is known to have every write; empty if one is. */
+export function remedyForNoData(state: StateView, volume: Volume): readonly string[] {
   if (replicasWithAllWrites(state, volume).length > 0) return []
 
   const obstacle = whyNoneCurrent(state, volume)

@@ -2,9 +2,8 @@
 import { KeelsonError } from '@keelson/shared/errors'
 import type { Condition, VirtualMachine } from '@keelson/shared/model'
 import { isReplicated, type StateView } from '../../../state/index.ts'
-import { whyNoneCurrent } from '../../storage/replica/proof.ts'
 import { decideAttachVolume } from '../../storage/volume/attach.ts'
-import { awaitsCurrentReplica } from '../../storage/volume/attach-checks.ts'
+import { awaitsCurrentReplica, remedyForNoData } from '../../storage/volume/attach-checks.ts'
 import { LIBVIRT } from './libvirt.ts'
 import { offlineHolderOf, whyNoQuorumFailover } from './quorum-failover.ts'
 
@@ -98,15 +97,11 @@ function whyAttachRefused(
   } catch (error) {
     if (!(error instanceof KeelsonError)) throw error
 
-    // If another node still has the volume in use, fencing that node may not be enough: some
-    // replica must also be known to have all its writes. Report that second obstacle right away.
-    const nextObstacle =
-      error.reason === 'in-use' && whyNoneCurrent(state, state.volumes.get(volume)!)
-
-    const furtherDetails = nextObstacle
-      ? [`also, ${nextObstacle.problem}`, nextObstacle.remedy]
-      : []
-
-    return [error.message, ...error.details, ...furtherDetails].join('; ')
+    // Whatever else stands in the way, some replica must be known to have every write. Report that
+    // second obstacle right away.
+    const refusal = [error.message, ...error.details].join('; ')
+    const further = remedyForNoData(state, state.volumes.get(volume)!)
+    const isNamed = further.every((part) => refusal.includes(part))
+    return isNamed ? refusal : `${refusal}; also, ${further.join('; ')}`
   }
 }
