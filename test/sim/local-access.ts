@@ -8,9 +8,6 @@ import type { World } from './world.ts'
 /** The class whose volumes may have diskless writers. */
 export const REMOTE_CLASS = 'remote'
 
-/** Shorter than any attachment that is used. */
-const CHECK_MS = 200
-
 /** Creates that class. */
 export function remoteClassCommand(admission: Admission): Command {
   return createClassCommand(
@@ -41,28 +38,10 @@ export function isInRemoteClass({ disk }: World, { spec }: Volume): boolean {
 
 /** Starts the check. A primary may outlive its disk, or its class's consent, but not begin so. */
 export function watchLocalAccess(world: World): void {
-  let earlier = new Set<string>()
+  world.replication.onDisklessPromotion((node, uid) => {
+    const volume = committedVolume(world.disk, uid)
+    if (!volume || isInRemoteClass(world, volume)) return
 
-  function check(): void {
-    const primaries = new Set<string>()
-    for (const host of world.hosts) {
-      for (const { disk, name, role, uid } of host.replicated.list()) {
-        if (role !== 'Primary') continue
-
-        const key = `${host.name} ${uid}`
-        primaries.add(key)
-        if (disk !== 'Diskless' || earlier.has(key)) continue
-
-        const volume = committedVolume(world.disk, uid)
-        if (volume && !isInRemoteClass(world, volume)) {
-          world.report(`diskless primary: ${name} has local access, but no disk on ${host.name}`)
-        }
-      }
-    }
-
-    earlier = primaries
-    world.clock.after(CHECK_MS, check)
-  }
-
-  check()
+    world.report(`diskless primary: ${volume.meta.name} has local access, but no disk on ${node}`)
+  })
 }

@@ -460,3 +460,18 @@ describe('a retired replica', () => {
     expect(observed).toMatchObject({ phase: 'Pending', replication: { role: 'Secondary' } })
   })
 })
+
+it.each([
+  ['UpToDate', true],
+  ['Inconsistent', false],
+  ['Diskless', false],
+])(
+  'an unproven writer that reaches all peers with a disk that is %s (promoted: %s)',
+  (disk, primary) => {
+    const replica = wanted({ replication: { ...replication, primary: true, unconfirmed: true } })
+
+    expect(planOne(replica, view(resource({ disk }), 'is not primary')).step).toMatchObject({
+      resource: { replication: { primary } },
+    })
+  },
+)

@@ -358,6 +358,10 @@ function mayBePrimary(context: PlanContext, replica: Replicated): boolean {
   // A node that is already Primary keeps its role.
   if (state?.role === 'Primary') return true
 
+  // Only the coordinator knows whether the class lets a replica write on its peers' data alone.
+  const isIncomplete = role === 'Diskful' && /^(Diskless|Inconsistent)$/.test(state?.disk ?? '')
+  if (mayReachOnlyStaleData && isIncomplete) return false
+
   // Otherwise every diskful peer must be connected, so that DRBD sees any newer data.
   return reachesAllData(replica, state)
 }

@@ -50,6 +50,8 @@ export interface FakeReplicationNetwork {
   dropPackets(from: string, to: string): void
   /** Whether packets pass in both directions. */
   isLinked(a: string, b: string): boolean
+  /** Calls back at the moment at which a node without an attached disk becomes Primary. */
+  onDisklessPromotion(listener: (node: string, uid: string) => void): void
 }
 
 /** A DRBD device as its consumer sees it. */
@@ -107,6 +109,7 @@ export function createFakeReplicationNetwork(
     groups: new Map(),
     cuts: new Set(),
     lossy: new Set(),
+    promotionListeners: new Set(),
   }
 
   return {
@@ -135,6 +138,11 @@ export function createFakeReplicationNetwork(
       for (const group of [...fabric.groups.values()]) {
         if (group.members.has(node)) settleReplicaGroup(fabric, group)
       }
+    },
+    onDisklessPromotion(listener) {
+      fabric.promotionListeners.add((member) => {
+        if (!attachedMetadataOf(member)) listener(member.kernel.node, member.config.uid)
+      })
     },
     dropPackets: (from, to) => fabric.lossy.add(`${from}>${to}`),
     isLinked: (a, b) =>

@@ -23,6 +23,7 @@ export interface Fabric {
   readonly cuts: Set<string>
   /** Directions, as "from>to", in which packets are lost without either node knowing yet. */
   readonly lossy: Set<string>
+  readonly promotionListeners: Set<(member: Member) => void>
   writes: number
 }
 

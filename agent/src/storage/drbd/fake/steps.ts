@@ -450,6 +450,10 @@ function applyRole(
   member: Member,
   { primary }: Pick<Member, 'primary'>,
 ): void {
+  if (primary && !member.primary) {
+    for (const listener of fabric.promotionListeners) listener(member)
+  }
+
   member.primary = primary
 
   // A promotion cancels a pending discard: a primary's data is never given up in a split brain.
