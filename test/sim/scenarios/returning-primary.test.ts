@@ -87,13 +87,13 @@ it.each([2, 3])(
         // The old primary regains quorum before its peers hear of its removal.
         await until(isRetiring, 1)
 
-        const starts = world.hosts
+        const cuts = world.hosts
           .filter(({ name }) => name !== home)
-          .map(({ name }) => faults.killAgent(name))
+          .map(({ name }) => faults.cutControl(name))
 
         reconnect()
         await until(() => isWriting('web'))
-        for (const start of starts) start()
+        for (const repair of cuts) repair()
         await wait(10_000)
 
         faults.repair()
