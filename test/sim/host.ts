@@ -78,6 +78,8 @@ export interface SimulatedHost {
   poolDelayMs: number
   /** The pool has no space for volumes, snapshots or writes to unreplicated volumes. */
   isPoolFull: boolean
+  /** Whether a call to its disk has ever failed. */
+  hasDiskFailed: boolean
   readonly vms: VmNode
   /** Whether its agent has a session and the latest desired state. */
   isConnected(): boolean
@@ -147,6 +149,7 @@ export function createHost(options: HostOptions): SimulatedHost {
     diskFaults: 0,
     poolDelayMs: CALL_MS,
     isPoolFull: false,
+    hasDiskFailed: false,
     vms: createVmNode({
       ...options,
       replicated,
@@ -224,6 +227,7 @@ export function createHost(options: HostOptions): SimulatedHost {
         if (!own.alive) throw new KeelsonError('CANCELLED', 'the agent is dead')
 
         if (rng.next() < host.diskFaults) {
+          host.hasDiskFailed = true
           throw new KeelsonError('UNAVAILABLE', 'simulated failure of the disk')
         }
       }

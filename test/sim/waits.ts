@@ -35,12 +35,15 @@ export function mayHaveOnlyCopy(world: World, volume: Volume, node: string): boo
     return true
   }
 
-  // A diskless writer, which needs a class that allows it, or an unknown one may have reached only
-  // this node. A write on two disks may be on this one and on a retired one, which no longer
-  // connects.
-  const isAnywhere = soleCopies.some(
-    (grant) => grant.remote && (grant.node === '' || isInRemoteClass(world, record)),
-  )
+  // A writer without a disk, because its class allows that or its disk failed, or an unknown one
+  // may have reached only this node. A write on two disks may be on this one and on a retired one,
+  // which no longer connects.
+  const mayBeDiskless = (writer: string): boolean =>
+    writer === '' ||
+    isInRemoteClass(world, record) ||
+    world.hosts.some(({ hasDiskFailed, name }) => name === writer && hasDiskFailed)
+
+  const isAnywhere = soleCopies.some((grant) => grant.remote && mayBeDiskless(grant.node))
 
   return isAnywhere || retiredNodes.some((other) => other !== node)
 }

@@ -101,7 +101,9 @@ function whyAttachRefused(
     // second obstacle right away.
     const refusal = [error.message, ...error.details].join('; ')
     const further = remedyForNoData(state, state.volumes.get(volume)!)
-    const isNamed = further.every((part) => refusal.includes(part))
+    const isNamed =
+      /\bbring .+ back/.test(refusal) || further.every((part) => refusal.includes(part))
+
     return isNamed ? refusal : `${refusal}; also, ${further.join('; ')}`
   }
 }
