@@ -22,7 +22,7 @@ const shared = createSelection(({ status: { attachments = [] } }: Volume) =>
 
 const detaching = createSelection(isDetaching)
 
-/** Ends second attachments whose time is over or whose node is lost, and those that a VM has released. */
+/** Ends second attachments that have expired, that a VM has released, or whose node is lost. */
 export async function expireAttachments(deps: AttachmentDeps): Promise<void> {
   const { admission, clock, pipeline } = deps
   const names: string[] = []

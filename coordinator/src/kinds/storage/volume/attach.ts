@@ -252,7 +252,7 @@ function detach(
   )
 }
 
-/** Ends expired and abandoned dual-primary attachments. Those that cannot end now are retried later. */
+/** Ends expired and abandoned second attachments. Those that cannot end now are retried later. */
 export function decideExpireAttachments(
   state: StateView,
   { stamp, volumes }: CommandOf<'ExpireAttachments'>,
