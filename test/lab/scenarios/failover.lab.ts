@@ -1,4 +1,5 @@
 /** Live migration and automatic failover of a VM on three nodes. Needs DRBD 9 for quorum. */
+
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { askerOf, untilPhase } from '../../machines/life.ts'
 import type { LabCluster } from '../cluster.ts'
@@ -10,6 +11,7 @@ import {
   untilCounting,
   VM_NODES,
 } from './counter.ts'
+import { readSum, write } from './data.ts'
 import { isolate, rejoin } from './partitions.ts'
 import { isRedundant } from './replicas.ts'
 import { PATIENT } from './storage-cluster.ts'
@@ -152,14 +154,32 @@ it('all three replicas are identical after the failovers', async () => {
   expect(new Set(sums).size).toBe(1)
 })
 
+it('writes on a node that reaches one replica only through the other', async () => {
+  await ask('volume create far --size 16MiB --class patient')
+  await cluster.untilVolume('far', isRedundant)
+
+  const writer = lab.host('n1')
+  lab.cut('n1', 'n3')
+  await writer.waitFor('drbdsetup status far | grep -q connection:Connecting')
+  await ask('volume attach far --node n1')
+  const sum = await write(writer, 'far', 'through n2')
+  expect(await writer.ok('drbdsetup show far')).toMatch(/on-no-data-accessible\s+suspend-io;/)
+
+  lab.heal('n1', 'n3')
+  await cluster.untilVolume('far', isRedundant)
+  await ask('volume detach far')
+  await ask('volume attach far --node n3')
+  expect(await readSum(lab.host('n3'), 'far')).toBe(sum)
+})
+
 it('live-migrates a VM between two nodes that have no replica of its disk', async () => {
   await ask(`class create single --replicas 1 --always-replicated --access remote ${PATIENT}`)
   await ask('volume create lean --size 16MiB --class single')
 
   const holder = lab.host((await ask('volume show lean')).volume.status.replicas[0].node)
-  const write = 'dd of=/run/keelson/volumes/lean bs=64K iflag=fullblock conv=sync,fsync'
+  const copy = 'dd of=/run/keelson/volumes/lean bs=64K iflag=fullblock conv=sync,fsync'
   await ask(`volume attach lean --node ${holder.name}`)
-  await holder.ok(write, { input: assemble(lab.directory, 'counter') })
+  await holder.ok(copy, { input: assemble(lab.directory, 'counter') })
   await ask('volume detach lean')
 
   await ask('vm create app --cpu 1 --memory 16MiB --volume lean')

@@ -2,7 +2,9 @@
  * Promotes a DRBD resource for the agent's own purposes. Meanwhile its record says `isPreparing`,
  * which keeps the device from its users, and makes a restarted agent demote it.
  */
+
 import { drbdadm, type ResourceContext } from './context.ts'
+import { withoutHoldForFarMembers } from './far-members.ts'
 import { failIo } from './force-demotion.ts'
 import { rethrowWithHolders } from './in-use.ts'
 import { isIsolatedPrimary } from './plan-role.ts'
@@ -64,8 +66,10 @@ export async function makePrimary(
   resource: ResourceContext,
   flags: readonly string[],
 ): Promise<void> {
-  await drbdadm(resource, 'primary', ...flags).catch((error) =>
-    rethrowWithHolders(resource.config, error),
+  await withoutHoldForFarMembers(resource, () =>
+    drbdadm(resource, 'primary', ...flags).catch((error) =>
+      rethrowWithHolders(resource.config, error),
+    ),
   )
 
   await resource.settle((kernel) => kernel?.role === 'Primary')

@@ -128,6 +128,15 @@ const REPLICATE_DURING_RESYNC: Options = { 'resync-without-replication': 'no' }
 /** After a failover, the old primary steps down when it meets newer data, even with no agent. */
 const DEMOTE_STALE_PRIMARY: Options = { 'on-suspended-primary-outdated': 'force-secondary' }
 
+/** What DRBD does with I/O while it reaches no data. */
+export function noDataPolicyOf(config: ResourceConfig): string {
+  return config.replication.options['options.on-no-data-accessible'] ?? outagePolicyOf(config)
+}
+
+function outagePolicyOf({ replication }: ResourceConfig): string {
+  return replication.onNoQuorum === 'SuspendIO' ? 'suspend-io' : 'io-error'
+}
+
 /**
  * The DRBD options of a resource, by section. In each section, the entries before the user's
  * options are defaults, and the entries after them cannot be overridden.
@@ -136,14 +145,14 @@ function optionsOf(config: ResourceConfig, context: RenderContext): Record<Optio
   const { replication } = config
   const userOptions = groupOptionsBySection(replication.options)
   const resync = resyncOptions(context.linkSpeedMbps)
-  const outagePolicy = replication.onNoQuorum === 'SuspendIO' ? 'suspend-io' : 'io-error'
+  const outagePolicy = outagePolicyOf(config)
   const isDrbd9 = context.profile.kind === 'Full'
   const quorum = quorumOptions(quorumSettingOf(replication, context.profile), context.profile)
   const drbd9Options = { 'auto-promote': 'no', 'on-no-quorum': outagePolicy, ...quorum }
 
   return {
     options: {
-      'on-no-data-accessible': outagePolicy,
+      'on-no-data-accessible': noDataPolicyOf(config),
       // After a failover, let DRBD itself demote the old primary when it sees newer data.
       ...(context.profile.canForceSecondary && DEMOTE_STALE_PRIMARY),
       ...userOptions.options,
