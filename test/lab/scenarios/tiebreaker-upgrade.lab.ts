@@ -72,7 +72,7 @@ it('drops the tiebreaker, and requires two disks once the agents are upgraded', 
 it('then records a sole copy without the peer, and ends with equal replicas', async () => {
   lab.cut(writer.name, peer.name)
   await cluster.untilVolume('root', writesAlone(writer.name))
-  await writer.waitFor('drbdsetup status root --verbose | grep -q suspended:no')
+  await writer.waitFor('drbdsetup status root --verbose | grep -q " suspended:no"')
   await expectGuestUndisturbed()
 
   lab.heal(writer.name, peer.name)
