@@ -127,6 +127,7 @@ it("removes a revoked node's key from its peers, and readmits the node with a ne
   }
 
   await pipeline.submit(admission.plain('EnrollNode', 'test', enrollment))
+  await cluster.connect([cluster.agents[2]!])
   await confirm(3)
   expect(peersOfN0()).toEqual(['n1'])
   expect(transitEncryptionStatus(cluster.state).nodes[2]!.problem).toContain('key is revoked')
