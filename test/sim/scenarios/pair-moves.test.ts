@@ -211,3 +211,21 @@ it('causes no split brain if the writing node is destroyed at any step of a repl
     })
   }
 })
+
+it('ends the discard of a cancelled move only when the peer has applied the undo too', () =>
+  runScenario({ drbd: 8 }, async (scenario) => {
+    const { faults, run, wait } = scenario
+    const [source = '', peer = '', target = ''] = await createOnTwoNodes(scenario)
+    await run('AttachVolume', { ...ATTACH, node: peer })
+    await untilWritten(scenario)
+
+    // Neither node drops the old link, so the source's reports show it after the undo too.
+    const restarts = [source, peer].map(faults.killAgent)
+    await run('MoveReplica', { volume: 'v', fromNode: source, toNode: target, toPool: '' })
+    await cancelMove(scenario)
+    restarts[0]!()
+    await wait(1_000)
+    expect(statusOf(scenario).discardingNode).toBe(source)
+
+    await expectRepaired(scenario)
+  }))

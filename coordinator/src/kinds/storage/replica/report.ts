@@ -14,7 +14,6 @@ import {
 } from '@keelson/shared/model'
 import { type Draft, firstReplica } from '../../../state/index.ts'
 import { withStatus } from './status.ts'
-import { touchNodes } from './volume-record.ts'
 
 /** Updates a replica's record from its node's report. */
 export function replicaWithReport(replica: Replica, report: ObservedReplica, now: number): Replica {
@@ -122,9 +121,8 @@ function describeMissingLink({ connection, node }: PeerState): string {
 }
 
 /**
- * Updates the volume's status with up to three milestones from a replica's report: the volume has
- * its first UpToDate data, it has a file system, or the node that had to discard its changes has
- * reconnected. Notifies the nodes whose desired state changes as a result.
+ * Updates the volume's status with the milestones in a replica's report: the volume has its first
+ * UpToDate data, or a file system. Notifies the nodes whose desired state changes as a result.
  */
 export function applyReportToVolume(
   draft: Draft,
@@ -132,14 +130,12 @@ export function applyReportToVolume(
   reportedReplica: Replica,
   report: ObservedReplica,
 ): Volume {
-  const { discardingNode, ...status } = volume.status
+  const { status } = volume
   const isNewlyInitialized =
     !status.initialized && isDiskful(reportedReplica) && report.replication?.disk === 'UpToDate'
 
   const newFilesystem = status.filesystem === undefined && report.filesystem
-  const isDiscardFinished =
-    discardingNode === reportedReplica.node && hasReconnected(volume, reportedReplica)
-  if (!isNewlyInitialized && !newFilesystem && !isDiscardFinished) return volume
+  if (!isNewlyInitialized && !newFilesystem) return volume
 
   // The first replica's node initializes and formats the volume, and must not repeat either step.
   if (isNewlyInitialized || newFilesystem) {
@@ -153,21 +149,10 @@ export function applyReportToVolume(
     }
   }
 
-  // During the discard, the peers were allowed to promote outdated data. Withdraw that permission.
-  if (isDiscardFinished) touchNodes(draft, volume)
-
   return withStatus(volume, {
-    ...(isDiscardFinished && { discardingNode: undefined }),
     ...(isNewlyInitialized && { initialized: true }),
     ...(newFilesystem && { filesystem: newFilesystem }),
   })
-}
-
-/** Whether the replica is connected to at least one data replica, and StandAlone toward none. */
-function hasReconnected({ status }: Volume, { replication }: Replica): boolean {
-  const dataNodes = status.replicas.filter(isDiskful).map(({ node }) => node)
-  const peers = replication?.peers.filter(({ node }) => dataNodes.includes(node)) ?? []
-  return peers.some(isLinked) && peers.every(({ connection }) => connection !== 'StandAlone')
 }
 
 /** The progress of the resync to a replica in percent, or 0 if none is running. */

@@ -10,6 +10,7 @@ import {
   requiredCopies,
   type StateView,
 } from '../../../state/index.ts'
+import { endDiscard } from './discard.ts'
 import { withNewEpoch } from './epochs.ts'
 import { updateGrants } from './grants.ts'
 import { listSourceOfNewReplica, recordRedundancy } from './redundancy.ts'
@@ -38,6 +39,7 @@ const STEPS_AT_ONCE: readonly Step[] = [
 const STEPS_ON_REPORTS: readonly Step[] = [
   endWriters,
   (_, volume) => dropIdleClients(volume),
+  endDiscard,
   separateFrozenPrimaries,
   confirmWriters,
   updateGrants,
