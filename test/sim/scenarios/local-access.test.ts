@@ -366,3 +366,19 @@ it('names the node with the data if a VM is left on a node whose unsynced replic
     expect(JSON.stringify(conditions)).toMatch(new RegExp(`diskless clients.*bring [^"]*${home}`))
     await expectRepaired(scenario)
   }))
+
+it('ends a migration whose next disk has a move that waits for the VM to leave', () =>
+  runScenario({ nodes: 4 }, async (scenario) => {
+    const { createVm, run, state, until } = scenario
+    const fromNode = await createVm('web', 2, [], TWO_DISKS)
+    await until(() => statusOf(scenario, 'web-data').phase === 'Ready')
+
+    const [, , toNode = '', other = ''] = nodesOf(scenario, 'web-root')
+    await run('MoveVirtualMachine', { name: 'web', toNode })
+    await until(() => state().runningOperations().length > 1, 1)
+
+    const volume = statusOf(scenario, 'web-root').move ? 'web-data' : 'web-root'
+    await run('MoveReplica', { volume, fromNode, toNode: other, toPool: '' })
+    await until(() => state().runningOperations().length === 0)
+    await expectRepaired(scenario)
+  }))

@@ -234,17 +234,22 @@ export function pendingDiskMoves(
  */
 export function currentDiskMove(state: StateView, vm: VmRecord): Operation | undefined {
   const last = state.operations.get(vm.diskMoves?.operation ?? '')
-  if (last?.phase === 'Running' && !awaitsVm(state, last)) return last
+  if (last?.phase === 'Running' && !awaitsVm(state, vm, last)) return last
 
   const [next] = pendingDiskMoves(state, vm)
-  return next && findConflict(state, `volume/${next.volume}`, 'move-replica')?.operation
+  const blocker = next && findConflict(state, `volume/${next.volume}`, 'move-replica')?.operation
+  return blocker && !awaitsVm(state, vm, blocker) ? blocker : undefined
 }
 
-/** Whether a replica move has copied the data, and ends only once the VM has left its source. */
-function awaitsVm(state: StateView, operation: Operation): boolean {
+/**
+ * Whether a replica move has copied the data, and ends only once the VM has left its source. The
+ * migration must not wait for it, whoever has started it.
+ */
+function awaitsVm(state: StateView, { status }: VmRecord, operation: Operation): boolean {
   const volume = state.volumes.get(subjectName(operation))
   const move = volume?.status.move
-  if (!volume || move?.operation !== operation.meta.name || !move.followsVm) return false
+  if (!volume || move?.operation !== operation.meta.name) return false
+  if (move.fromNode !== status.node || move.offline) return false
 
   const target = findReplica(volume, move.toNode)
   return target !== undefined && isComplete(volume, target)
