@@ -117,23 +117,39 @@ function planAttached(
   return sameData(limits, observed.limits) ? undefined : { type: 'Throttle', target, limits }
 }
 
-/**
- * The status message of a VM that a disk I/O error has paused, such as "disk root is full: paused
- * until this is fixed". `faults` has libvirt's error text by disk target name, such as "vda".
- */
-export function describeDiskFault(
+/** The I/O errors that have paused a VM. */
+export interface DiskFault {
+  /** Such as "disk root is full". */
+  readonly problem: string
+  readonly lacksSpace: boolean
+}
+
+/** Reads a paused VM's disk errors. `faults` has libvirt's text by disk target, such as "vda". */
+export function diskFaultOf(
   { disks, faults }: ObservedDomain,
   wanted: readonly DiskSpec[],
   { deviceDirectory }: DomainNodeSettings,
-): string {
+): DiskFault {
   const problems = disks.flatMap(({ device, target }) => {
     const fault = faults.get(target)
     if (fault === undefined) return []
 
     const disk = wanted.find(({ volume }) => join(deviceDirectory, volume) === device)
-    const problem = fault === 'no space' ? 'is full' : 'cannot be read or written'
+    const problem = fault === NO_SPACE ? 'is full' : 'cannot be read or written'
     return `disk ${disk?.name ?? target} ${problem}`
   })
 
-  return `${problems.join(', ') || 'a disk cannot be written'}: paused until this is fixed`
+  return {
+    problem: problems.join(', ') || 'a disk cannot be written',
+    lacksSpace: [...faults.values()].includes(NO_SPACE),
+  }
+}
+
+const NO_SPACE = 'no space'
+
+/** The status message of a VM that the fault has paused, and that may have been resumed since. */
+export function describeDiskFault({ lacksSpace, problem }: DiskFault, isResumed: boolean): string {
+  const when = isResumed ? 'moments ago, and resumed' : 'until this is fixed'
+  const remedy = lacksSpace ? '; free space on its node: keelson pool list' : ''
+  return `${problem}: paused ${when}${remedy}`
 }

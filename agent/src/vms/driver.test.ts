@@ -133,7 +133,9 @@ describe('the VM driver', () => {
     // Copies part of the kernel, because zeros would not allocate space.
     const write = 'dd if=$(disk boot) skip=8 bs=1M count=1 conv=fsync of=$(disk extra) 2>&1'
     const written = run(write)
-    const message = 'disk extra is full: paused until this is fixed'
+    const message =
+      'disk extra is full: paused until this is fixed; free space on its node: keelson pool list'
+
     await expect.poll(() => node.told(web)).toMatchObject({ phase: 'Pending', message })
     node.giveRoom('extra', 4 * MIB)
     await expect.poll(() => node.told(web)).toMatchObject({ phase: 'Ready' })

@@ -4,6 +4,7 @@ import type { Logger } from '@keelson/shared/logging'
 import type { ItemReport, VmBinding } from '@keelson/shared/node-items'
 import type { ItemPlan } from '../reconcile/index.ts'
 import { diskCopyStatusOf, planDiskCopy, readCopyPercent } from './disk-copy/index.ts'
+import { type DiskFault, describeDiskFault } from './disks.ts'
 import type { Freezer } from './fs-freeze.ts'
 import {
   type DomainNodeSettings,
@@ -27,8 +28,8 @@ export interface TrackedVm extends RunCandidate {
   power?: DomainPowerState | undefined
   /** When the VM last migrated to this node, in epoch milliseconds. */
   arrivedAt?: number | undefined
-  /** The status of the last pause by a disk error, and when the agent resumed the guest. */
-  diskFault?: { readonly message: string; readonly at: number }
+  /** The last disk error that has paused the guest, and when the agent resumed it. */
+  diskFault?: DiskFault & { readonly at: number }
   /** libvirt has a domain with this uid that the agent did not define. */
   isForeign?: boolean
   /** As of the last inspection. */
@@ -119,7 +120,7 @@ export async function inspectVm(
     .catch((err) => options.log.warn({ err, uid }, 'cannot link the VNC socket'))
 
   const plan = withRecentDiskFault(runPlanners(input), vm, now)
-  if (plan.step?.type === 'Resume') vm.diskFault = { message: plan.message, at: now }
+  if (plan.diskFault) vm.diskFault = { ...plan.diskFault, at: now }
 
   // A step is due. Its report has no guest IP addresses, hence the empty map.
   if (plan.step) {
@@ -200,7 +201,7 @@ function withRecentDiskFault(plan: VmPlan, { diskFault }: TrackedVm, now: number
   if (!diskFault || plan.phase !== 'Ready' || plan.state !== 'Running') return plan
   if (Math.abs(now - diskFault.at) >= DISK_FAULT_SHOWN_MS) return plan
 
-  const message = diskFault.message.replace('until this is fixed', 'moments ago, and resumed')
+  const message = describeDiskFault(diskFault, /* isResumed */ true)
   const nextAt = Math.min(
     plan.nextAt ?? Number.POSITIVE_INFINITY,
     diskFault.at + DISK_FAULT_SHOWN_MS,

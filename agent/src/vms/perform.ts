@@ -5,7 +5,7 @@ import { KeelsonError } from '@keelson/shared/errors'
 import type { CommandRunner } from '@keelson/shared/exec'
 import type { InterfaceSpec } from '@keelson/shared/node-items'
 import { type Clock, sleep } from '@keelson/shared/runtime'
-import { describeDiskFault } from './disks.ts'
+import { describeDiskFault, diskFaultOf } from './disks.ts'
 import { LONG_RUN_MS } from './exits.ts'
 import type { FirmwareStateStore } from './firmware-state.ts'
 import type { DomainPowerState, Libvirt } from './libvirt/index.ts'
@@ -223,7 +223,9 @@ export async function performStep(
 
       const domain = await libvirt.inspect(uid, signal)
       if (domain?.power.is !== 'Paused') return
-      throw new KeelsonError('UNAVAILABLE', describeDiskFault(domain, wanted?.disks ?? [], host))
+
+      const fault = diskFaultOf(domain, wanted?.disks ?? [], host)
+      throw new KeelsonError('UNAVAILABLE', describeDiskFault(fault, /* isResumed */ false))
     }
     case 'Plug':
       await system.removeStaleNode(uid, step.device)

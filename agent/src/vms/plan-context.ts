@@ -5,7 +5,7 @@ import type { MigrationOrder, VmState } from '@keelson/shared/node-items'
 import type { PeerEndpoint } from '../connection/peers/index.ts'
 import type { PeerVerdict } from '../reconcile/index.ts'
 import type { CopyServerState } from './copy-servers.ts'
-import type { DiskStep } from './disks.ts'
+import type { DiskFault, DiskStep } from './disks.ts'
 import type { HotplugStep } from './hotplug.ts'
 import type { DomainNodeSettings, ObservedDomain } from './libvirt/index.ts'
 import type { OutgoingMigrationState } from './migration-state.ts'
@@ -109,6 +109,8 @@ export interface VmPlan {
   readonly movedTo?: string
   /** The ID of a live migration that has failed. */
   readonly gaveUp?: string
+  /** Why the guest is paused, if the step resumes it after an I/O error. */
+  readonly diskFault?: DiskFault
   /** Undefined if there is nothing to do now. */
   readonly step?: VmAction
   /** When to plan again even if nothing changes, in epoch milliseconds. */

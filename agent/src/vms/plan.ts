@@ -3,7 +3,7 @@
 import { basename } from 'node:path'
 import { isStorageName } from '@keelson/shared/model'
 import type { VmLayout, VmState } from '@keelson/shared/node-items'
-import { describeDiskFault, planDisks } from './disks.ts'
+import { describeDiskFault, diskFaultOf, planDisks } from './disks.ts'
 import { createExitRecord, restartBackoffMs, statusWithoutRestart } from './exits.ts'
 import { hasDesiredSize, planHotplug } from './hotplug.ts'
 import { assignLayout, type ObservedDomain, renderDomain } from './libvirt/index.ts'
@@ -349,8 +349,9 @@ function planDiskFault(
     return { ...pending('Stopping', why), step: { type: 'Abandon', why } }
   }
 
-  const message = describeDiskFault(observed, wanted.disks, host)
-  return { ...pending('Running', message), step: { type: 'Resume' } }
+  const diskFault = diskFaultOf(observed, wanted.disks, host)
+  const message = describeDiskFault(diskFault, /* isResumed */ false)
+  return { ...pending('Running', message), diskFault, step: { type: 'Resume' } }
 }
 
 function pending(state: VmState, message: string): VmPlan {

@@ -34,7 +34,7 @@ it('shows a guest on a full pool as paused also between its writes, until there 
     const { lastTransitionAt } = ready()
     await wait(120_000)
     expect(ready()).toMatchObject({ status: 'False', lastTransitionAt })
-    expect(ready().message).toContain(`free space on ${node}`)
+    expect(ready().message).toContain('free space on its node')
 
     freeSpace()
     await until(() => isWriting('web'))

@@ -65,8 +65,8 @@ export function withUsableReplica(
   if (isLeaving) {
     // A retired replica stays until another is proven current.
     const obstacle = whyNoneCurrent(state, volume) ?? whyNotWritable(state, volume)
-    const cause = obstacle ? `, and ${obstacle.problem}; ${obstacle.remedy}` : ''
-    refuseVolume(volume, `is still being removed from ${node}${cause}`)
+    const details = obstacle ? [obstacle.problem, obstacle.remedy] : []
+    refuseVolume(volume, `is still being removed from ${node}`, ...details)
   }
 
   // Its peers refuse it until it has stepped down.

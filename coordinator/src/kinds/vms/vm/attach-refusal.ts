@@ -1,7 +1,7 @@
 /** Explains why a starting VM is held back. Its node only knows that it is waiting. */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { Condition, VirtualMachine } from '@keelson/shared/model'
-import { isReplicated, type StateView } from '../../../state/index.ts'
+import { isReplicated, replicaNodes, type StateView } from '../../../state/index.ts'
 import { decideAttachVolume } from '../../storage/volume/attach.ts'
 import { awaitsCurrentReplica, remedyForNoData } from '../../storage/volume/attach-checks.ts'
 import { LIBVIRT } from './libvirt.ts'
@@ -97,13 +97,15 @@ function whyAttachRefused(
   } catch (error) {
     if (!(error instanceof KeelsonError)) throw error
 
+    const refusal = [error.message, ...error.details].join('; ')
+    const record = state.volumes.get(volume)!
+    const isAboutOwnData =
+      error.reason === 'breaks-redundancy' && replicaNodes(record).includes(node)
+
     // Whatever else stands in the way, some replica must be known to have every write. Report that
     // second obstacle right away.
-    const refusal = [error.message, ...error.details].join('; ')
-    const further = remedyForNoData(state, state.volumes.get(volume)!)
-    const isNamed =
-      /\bbring .+ back/.test(refusal) || further.every((part) => refusal.includes(part))
-
+    const further = isAboutOwnData ? [] : remedyForNoData(state, record)
+    const isNamed = further.length === 0 || error.details.includes(further.at(-1)!)
     return isNamed ? refusal : `${refusal}; also, ${further.join('; ')}`
   }
 }

@@ -60,7 +60,7 @@ export function engineConditions(
   return isPlaced ? [ready, migratable] : [ready]
 }
 
-/** A paused guest waits for space, or in a handover for the other node that has its volumes. */
+/** A guest that is paused in a handover waits for the other node that has its volumes. */
 function withVolumeRemedy(
   state: StateView,
   { status }: VirtualMachine,
@@ -70,12 +70,7 @@ function withVolumeRemedy(
 
   const volumes = status.disks.flatMap(({ volume }) => state.volumes.get(volume) ?? [])
   const obstacle = volumes.map((volume) => whyNotWritable(state, volume)).find(Boolean)
-  const forSpace = ready.message.includes(' is full')
-    ? `free space on ${status.node}: keelson pool list`
-    : undefined
-
-  const remedy = obstacle?.remedy ?? forSpace
-  return remedy ? { ...ready, message: `${ready.message}; ${remedy}` } : ready
+  return obstacle ? { ...ready, message: `${ready.message}; ${obstacle.remedy}` } : ready
 }
 
 const READY_PHASES: ReadonlySet<VirtualMachinePhase> = new Set(['Running', 'Migrating'])
