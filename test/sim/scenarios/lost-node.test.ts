@@ -1,6 +1,15 @@
 /** An administrator gives up a node that is only partitioned, and whose guests still run. */
-import { expect, it } from 'vitest'
+import { describe, expect, it } from 'vitest'
+import { whyVolumeUnavailable } from '../../../coordinator/src/kinds/common/volume-outage.ts'
+import { GIB } from '../admin.ts'
 import { runScenario, type Scenario } from '../scenario.ts'
+import {
+  ATTACH,
+  createRemoteVolume,
+  expectRepaired,
+  postponeHealing,
+  untilWritten,
+} from './steps.ts'
 
 const CONFIRM = /keelson node confirm-off/
 
@@ -84,3 +93,65 @@ it('a node that may still write to an attached volume is not deleted as lost', (
     expect(refusal?.message).toContain('may still write')
     expect(refusal?.details.join()).toMatch(CONFIRM)
   }))
+
+describe('a lost node with a replica of a diskless writer', () => {
+  /** The writer's node is the only one that can take the missing replica. */
+  async function destroyReplica(scenario: Scenario) {
+    const { faults, run, state, until } = scenario
+    await postponeHealing(scenario)
+
+    const layout = { replicas: 2, sizeBytes: 8 * GIB }
+    const [lost = '', survivor = '', writer = ''] = await createRemoteVolume(scenario, layout)
+    await run('AttachVolume', { ...ATTACH, node: writer })
+    await untilWritten(scenario)
+
+    faults.destroy(lost)
+    await until(() => state().nodes.get(lost)!.status.phase === 'Offline')
+    return { deletion: { node: lost, acceptDataLoss: false }, lost, survivor, writer }
+  }
+
+  it('leaves the volume usable if the writer detaches right after the deletion', () =>
+    runScenario({}, async (scenario) => {
+      const { run, wait } = scenario
+      const { deletion, survivor, writer } = await destroyReplica(scenario)
+      await run('LoseNode', deletion)
+      await wait(2_000)
+      await run('DetachVolume', { volume: 'v', node: writer })
+      await expectRepaired(scenario)
+
+      await run('AttachVolume', { ...ATTACH, node: survivor })
+      await untilWritten(scenario)
+    }))
+
+  it('is not deleted on the word of a writer that its peer has lost', () =>
+    runScenario({}, async (scenario) => {
+      const { deletion, writer } = await destroyReplica(scenario)
+      scenario.faults.powerOff(writer)
+      await scenario.wait(1_000)
+
+      const refusal = await scenario.attempt('LoseNode', deletion)
+      expect(refusal?.details.join()).toContain('--accept-data-loss')
+    }))
+
+  it('makes the volume unavailable, with a remedy, if the writer dies before it reports', () =>
+    runScenario({}, async (scenario) => {
+      const { faults, run, state, until, wait } = scenario
+      const { deletion, lost, survivor, writer } = await destroyReplica(scenario)
+      faults.killAgent(writer)
+      await run('LoseNode', deletion)
+      await until(() => !state().nodes.has(lost))
+      await run('DetachVolume', { volume: 'v', node: writer })
+      faults.powerOff(writer)
+      faults.repair()
+      await until(() => !state().volumes.get('v')!.status.writers)
+      await wait(15_000)
+
+      expect(whyVolumeUnavailable(state().volumes.get('v')!)).toMatch(
+        new RegExp(`lost replica on ${lost} .* attach v --node ${survivor} --force`),
+      )
+
+      await run('AttachVolume', { ...ATTACH, node: survivor, force: true })
+      await untilWritten(scenario)
+      await expectRepaired(scenario)
+    }))
+})

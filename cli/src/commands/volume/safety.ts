@@ -15,7 +15,7 @@ export function isAlone({ stage }: SoleCopy): boolean {
   return stage === SoleCopyStage.SOLE_COPY_STAGE_ALONE
 }
 
-/** Why an attached node cannot write, with the remedy; undefined if nothing holds it up. */
+/** Why the volume cannot be written, with the remedy; undefined if nothing holds it up. */
 export function whyNotWritable({ status }: Volume): string | undefined {
   return status?.conditions.find(
     (one) => one.type === 'Writable' && one.status === ConditionStatus.CONDITION_STATUS_FALSE,

@@ -30,7 +30,7 @@ export function useResync({ meta }: Volume): Resync | undefined {
 export const resyncProgress = ({ spec }: Volume, { remainingBytes }: Resync) =>
   Math.max(0, 1 - remainingBytes / spec.sizeBytes)
 
-/** Whether an attached node cannot write. The condition says why. */
+/** Whether the volume cannot be written. The condition says why. */
 export const isWaiting = ({ status }: Volume): boolean =>
   status.conditions.some((one) => one.type === 'Writable' && one.status === 'False')
 

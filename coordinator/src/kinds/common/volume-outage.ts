@@ -3,6 +3,7 @@
  * and the Ready condition of VMs use this one answer.
  */
 import { isDiskful, isRestoring, type Replica, type Volume } from '@keelson/shared/model'
+import { NO_CURRENT_REPLICA } from '../storage/replica/conditions.ts'
 
 /** Why a volume is out of service; undefined if it works, or is still being created or restored. */
 export function whyVolumeUnavailable(volume: Volume): string | undefined {
@@ -27,7 +28,10 @@ export function whyVolumeUnavailable(volume: Volume): string | undefined {
 
   const writers = users.length > 0 ? users : copies.filter((replica) => replica.phase === 'Ready')
   const obstacles = writers.map(whyCannotWrite)
-  return obstacles.every(Boolean) ? obstacles[0] : undefined
+  if (obstacles.every(Boolean)) return obstacles[0]
+
+  // DRBD would write, but the safety rule promotes no replica.
+  return volume.status.conditions.find(({ reason }) => reason === NO_CURRENT_REPLICA)?.message
 }
 
 /** Why no write completes on the replica's node, according to its last report. */

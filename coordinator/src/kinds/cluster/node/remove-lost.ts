@@ -31,7 +31,6 @@ import { isImageCopy } from '../../storage/image-copy/index.ts'
 import { mayHaveOnlyCopy, withoutLostReplica } from '../../storage/replica/lost-replica.ts'
 import { retiredReplicas } from '../../storage/replica/retirement.ts'
 import { restoreInProgress, withAdoptedCopies } from '../../storage/replica/snapshot-copies.ts'
-import { withStatus } from '../../storage/replica/status.ts'
 import { isUsedOn } from '../../storage/replica/unreachable-node.ts'
 import { putVolume, volumeSubject, withoutAttachment } from '../../storage/replica/volume-record.ts'
 import { dropSnapshots } from '../../storage/snapshot/consistency-group.ts'
@@ -483,17 +482,7 @@ export function dropAllSnapshots(draft: Draft, volume: Volume): boolean {
 
 /** The volume without the node's replica and attachment. */
 export function withoutNode(state: StateView, volume: Volume, node: string, now: number): Volume {
-  const { discardingNode } = volume.status
-
-  // `discardingNode` is the split-brain victim, which is to discard its changes. That choice is
-  // cancelled if the victim itself is removed, or if no other replica is left to resync it from.
-  const hasSurvivor = dataReplicas(volume).some(
-    (replica) => replica.node !== node && replica.node !== discardingNode,
-  )
-
-  return withStatus(withoutAttachment(withoutLostReplica(state, volume, node, now), node), {
-    discardingNode: discardingNode === node || !hasSurvivor ? undefined : discardingNode,
-  })
+  return withoutAttachment(withoutLostReplica(state, volume, node, now), node)
 }
 
 /** Deletes a volume whose last data replica was on the lost node. */

@@ -12,7 +12,7 @@ import {
   type StateView,
 } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
-import { hasComparedWith, seesUpToDate } from './connections.ts'
+import { hasComparedWith, isConnected, seesUpToDate } from './connections.ts'
 import { isFresh, isReporting } from './epochs.ts'
 import { describeUnsentWrites } from './out-of-sync.ts'
 import { findReplica } from './status.ts'
@@ -115,7 +115,10 @@ function isVouchedForByWriter(state: StateView, volume: Volume, replica: Replica
 
   const primary = findReplica(volume, writer.node)
   if (primary?.replication?.role !== 'Primary' || !isReporting(state, primary)) return false
-  return primary.node === replica.node || seesUpToDate(primary, replica.node)
+  if (primary.node === replica.node) return true
+
+  // The last report of a writer that has just died still shows its peers in sync.
+  return seesUpToDate(primary, replica.node) && isConnected(replica, primary.node)
 }
 
 /** Whether the replica reports complete data that nobody has given up or superseded. */
@@ -125,7 +128,9 @@ export function hasUsableData(volume: Volume, { node, replication }: Replica): b
 
   // DRBD 8.4 says this of a disk that came up alone. If the disk had failed, another node's writer
   // went on without it, and without freezing.
-  return (volume.status.writers ?? []).every((writer) => writer.node === node)
+  return (volume.status.writers ?? []).every(
+    (writer) => writer.node === node || writer.stage === 'Waiting',
+  )
 }
 
 /** Whether a replica that gives up its data has an intact peer to copy every block from. */

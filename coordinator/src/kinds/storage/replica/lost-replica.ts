@@ -1,6 +1,7 @@
 /** Accounts for a replica whose disk is gone for good, with its node or its pool. */
 import { isDiskful, isRetired, type Replica, type Volume } from '@keelson/shared/model'
 import {
+  asRetired,
   dataReplicas,
   isLimitedToTwoNodes,
   recordedCopies,
@@ -8,13 +9,13 @@ import {
 } from '../../../state/index.ts'
 import { replicasWithAllWrites } from './current-replicas.ts'
 import { hasSynced } from './preconditions.ts'
-import { reinstate, retiredReplicas, withRetiredNode } from './retirement.ts'
+import { lostDisks, reinstate, retiredReplicas, withRetiredNode } from './retirement.ts'
 import { findSoleCopy, withoutSoleCopy, withUnknownWriter } from './sole-copies.ts'
 import { findReplica, unlessEmpty, withStatus } from './status.ts'
 
 /** Whether the data replica may have acknowledged writes that no remaining disk has. */
 export function mayHaveOnlyCopy(state: StateView, volume: Volume, replica: Replica): boolean {
-  const { discardingNode, retiredNodes = [], soleCopies = [] } = volume.status
+  const { discardingNode, soleCopies = [] } = volume.status
   const { node } = replica
 
   // A node that was deleted as lost keeps its records for a moment.
@@ -32,16 +33,17 @@ export function mayHaveOnlyCopy(state: StateView, volume: Volume, replica: Repli
 
   const own = findSoleCopy(volume, node)
   if (own && !own.remote) return true
-  if (replicasWithAllWrites(state, volume).some((other) => other.node !== node)) return false
+
+  // A proof that rests on a comparison with this disk could never be repeated.
+  const afterLoss = isRetired(volume, replica) ? volume : asRetired(volume, replica)
+  if (replicasWithAllWrites(state, afterLoss).length > 0) return false
 
   // A remote writer's writes can be on any one disk.
   if (soleCopies.length > 0) {
     return soleCopies.some((copy) => copy.remote && (copy !== own || copy.stage !== 'Guarded'))
   }
 
-  const goneCount =
-    retiredNodes.length - retiredReplicas(volume).length + peers.filter(isLost).length
-
+  const goneCount = lostDisks(volume).length + peers.filter(isLost).length
   const failed = others.filter(({ phase }) => phase === 'Failed')
   return 1 + goneCount + failed.length >= recordedCopies(volume)
 }

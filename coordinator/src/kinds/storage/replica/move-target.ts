@@ -36,6 +36,7 @@ import { findNode } from '../../common/lookup.ts'
 import { notPlaceable } from '../../common/refuse.ts'
 import type { PoolLocation } from './allocation.ts'
 import { isEncryptedAtRest } from './encryption.ts'
+import { lostDisks } from './retirement.ts'
 import { findReplica, withStatus } from './status.ts'
 import { isUsedOn } from './unreachable-node.ts'
 
@@ -231,16 +232,23 @@ function besideCompanions(state: StateView, volume: Volume, nodes: readonly stri
   )
 }
 
-/** A primary that gains a disk is a writer that resyncs, which local access is meant to avoid. */
+/**
+ * A primary that gains a disk is a writer that resyncs, which local access is meant to avoid. It
+ * also vouches for no peer meanwhile, and only its word shows that a lost disk had no write alone.
+ */
 function whyWriterStaysDiskless(
   state: StateView,
   volume: Volume,
   node: string,
 ): string | undefined {
   const isClient = findReplica(volume, node)?.role === 'Diskless' && isUsedOn(volume, node)
-  return isClient && hasLocalAccess(state, volume)
-    ? `${node} writes to it as a diskless client, and can get a replica once it has detached`
-    : undefined
+  if (!isClient) return undefined
+
+  const problem = `${node} writes to it as a diskless client, and can get a replica once it has`
+  if (hasLocalAccess(state, volume)) return `${problem} detached`
+
+  const [lost] = lostDisks(volume)
+  return lost && `${problem} stopped using ${lost}`
 }
 
 /**

@@ -17,6 +17,7 @@ import {
   nodesNewerThan,
   replicasWithAllWrites,
 } from './current-replicas.ts'
+import { lostDisks } from './retirement.ts'
 import { findSoleCopy } from './sole-copies.ts'
 import { findReplica } from './status.ts'
 import { activeWriters } from './writers.ts'
@@ -51,12 +52,22 @@ export function whyNotCurrent(
   const isUsable = (node: string): boolean =>
     isOnline(state, node) && findReplica(volume, node)?.phase === 'Ready'
 
-  const newer = newerNodes.find(isUsable) ?? newerNodes[0]
+  const lost = lostDisks(volume)
+  const newer =
+    newerNodes.find(isUsable) ?? newerNodes.find((node) => !lost.includes(node)) ?? newerNodes[0]
   if (newer === undefined) return undefined
 
   // No resync follows by itself, so the condition names the command.
   const outOfSync = volume.status.conditions.find(({ type }) => type === OUT_OF_SYNC)
   if (outOfSync) return { problem: outOfSync.message, remedy: `or use ${newer}` }
+
+  const command = `keelson volume attach ${name} --node ${replica.node} --force`
+  if (lost.includes(newer)) {
+    return {
+      problem: `the lost replica on ${newer} may have had writes that ${replica.node} lacks`,
+      remedy: `to continue without them: ${command}`,
+    }
+  }
 
   const isSoleCopy = findSoleCopy(volume, newer) !== undefined
   const problem = `${newer} may have writes that ${replica.node} lacks${isSoleCopy ? ', because it is the sole copy' : ''}`
@@ -72,7 +83,6 @@ export function whyNotCurrent(
     return { problem, remedy: isCurrent ? `use ${newer}, or ${remedy}` : remedy }
   }
 
-  const command = `keelson volume attach ${name} --node ${replica.node} --force`
   return { problem, remedy: `bring ${newer} back, or discard those writes: ${command}` }
 }
 

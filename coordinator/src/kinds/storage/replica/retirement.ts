@@ -25,6 +25,12 @@ export function retiredReplicas(volume: Volume): readonly Replica[] {
   return volume.status.replicas.filter((replica) => isRetired(volume, replica))
 }
 
+/** The nodes whose disks are lost, and still count among those that may have writes. */
+export function lostDisks(volume: Volume): readonly string[] {
+  const kept = retiredReplicas(volume).map(({ node }) => node)
+  return volume.status.retiredNodes?.filter((node) => !kept.includes(node)) ?? []
+}
+
 /** Brings back a retired replica if none of the others can be proven current without it. */
 export function reinstateIfNeeded(state: StateView, volume: Volume): Volume {
   const retired = retiredReplicas(volume).find(({ node }) => isOnline(state, node))

@@ -13,6 +13,7 @@ import {
 } from '@keelson/shared/model'
 import { isLimitedToTwoNodes, type StateView, writesAloneByDesign } from '../../../state/index.ts'
 import { inSyncWith } from './current-replicas.ts'
+import { retiredReplicas } from './retirement.ts'
 import { findReplica, unlessEmpty, withStatus } from './status.ts'
 import { activeWriters } from './writers.ts'
 
@@ -48,7 +49,14 @@ export function hasLostDisk(replica: Replica): boolean {
 
 /** Records that any one replica may have the newest data, so that all have to be compared. */
 export function withUnknownWriter(volume: Volume, now: number): Volume {
-  return withSoleCopy(volume, { node: '', grantedAt: now, stage: 'Guarded', remote: true })
+  // A lost disk can never be compared. Only a remote writer may have used it without another.
+  const { retiredNodes, soleCopies = [] } = volume.status
+  const comparable = soleCopies.some(({ remote }) => remote)
+    ? retiredNodes
+    : unlessEmpty(retiredReplicas(volume).map(({ node }) => node))
+
+  const unknown: SoleCopy = { node: '', grantedAt: now, stage: 'Guarded', remote: true }
+  return withSoleCopy(withStatus(volume, { retiredNodes: comparable }), unknown)
 }
 
 /** Whether DRBD on the node holds back every write until enough disks have it, if told to. */

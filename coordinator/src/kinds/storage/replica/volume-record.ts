@@ -36,10 +36,17 @@ import { refuseStillDeleting, requireFound } from '../../common/lookup.ts'
 import { refuseVolume } from '../../common/refuse.ts'
 import { updateRecoveryOrder } from './all-outdated.ts'
 import { announceSafetyChanges } from './announce.ts'
-import { DATA_FOREIGN, hasCondition, withoutConditions } from './conditions.ts'
+import {
+  DATA_FOREIGN,
+  hasCondition,
+  NO_CURRENT_REPLICA,
+  WRITABLE,
+  withoutConditions,
+} from './conditions.ts'
+import { whyNoneCurrent } from './proof.ts'
 import { applySafetyRule } from './safety-rule.ts'
 import { withStatus } from './status.ts'
-import { WRITABLE, whyNotWritable } from './write-waits.ts'
+import { whyNotWritable } from './write-waits.ts'
 import { afterReboot } from './writer-stages.ts'
 
 /** Record access for operations on volumes. None advances on a volume that is being deleted. */
@@ -212,7 +219,8 @@ export function withWritableCondition({ stamp, state }: Draft, volume: Volume): 
   if (!obstacle) return withoutConditions(volume, (type) => type === WRITABLE)
 
   const message = `${obstacle.problem}; ${obstacle.remedy}`
-  const condition = { type: WRITABLE, status: 'False', reason: 'Waiting', message } as const
+  const reason = whyNoneCurrent(state, volume) ? NO_CURRENT_REPLICA : 'Waiting'
+  const condition = { type: WRITABLE, status: 'False', reason, message } as const
   const conditions = setCondition(volume.status.conditions, condition, stamp.now)
   return conditions === volume.status.conditions ? volume : withStatus(volume, { conditions })
 }

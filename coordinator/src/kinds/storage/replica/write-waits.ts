@@ -1,4 +1,4 @@
-/** Says why an attached node cannot write, in the volume's Writable condition. */
+/** Says why a node cannot write, or none could, in the volume's Writable condition. */
 import { isDiskful, type Replica, type Volume } from '@keelson/shared/model'
 import { dataReplicas, type StateView } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
@@ -9,15 +9,20 @@ import { findSoleCopy } from './sole-copies.ts'
 import { findReplica } from './status.ts'
 import { activeWriters, findWriter, mayStillWrite } from './writers.ts'
 
-/** The type of the condition, which a volume has only while it is False. */
-export const WRITABLE = 'Writable'
-
-/** Undefined if every attached node writes, or only waits for a report that is on its way. */
+/**
+ * Undefined if every attached node writes, or only waits for a report that is on its way. A
+ * detached volume needs a replica that could be promoted.
+ */
 export function whyNotWritable(state: StateView, volume: Volume): Obstacle | undefined {
   if (!volume.status.initialized) return undefined
 
-  return volume.status.attachments
-    ?.map(({ node }) => findReplica(volume, node))
+  const { attachments } = volume.status
+  if (!attachments) {
+    return activeWriters(volume).length > 0 ? undefined : whyNoneCurrent(state, volume)
+  }
+
+  return attachments
+    .map(({ node }) => findReplica(volume, node))
     .map((replica) => replica && whyWriterWaits(state, volume, replica))
     .find(Boolean)
 }
