@@ -28,6 +28,7 @@ export interface Cluster {
 
 /** The longest time between two writes to a disk. */
 const WRITE_INTERVAL_MS = 2_000
+const CONTACT_MS = 2_000
 const SETUP_MS = 3_000
 const STEP_MS = 10
 const MAX_WORK_MS = 600_000
@@ -42,6 +43,15 @@ export async function startCluster(seed: number, options: WorldOptions): Promise
     mounts.write()
     for (const { vms } of world.hosts) vms.write()
     clock.after(rng.next() * WRITE_INTERVAL_MS, writeEverywhere)
+  }
+
+  function noteContacts(): void {
+    for (const { isConnected, name, promotions } of world.hosts) {
+      const isHeard = isConnected() && !world.network.mute.has(name) && world.state()
+      if (isHeard) promotions.noteContact(CONTACT_MS)
+    }
+
+    clock.after(CONTACT_MS, noteContacts)
   }
 
   async function complete<T>(work: Promise<T>): Promise<T> {
@@ -65,6 +75,7 @@ export async function startCluster(seed: number, options: WorldOptions): Promise
   await clock.run(SETUP_MS)
   watchSafety(world, mounts)
   writeEverywhere()
+  noteContacts()
 
   return {
     world,
@@ -73,7 +84,7 @@ export async function startCluster(seed: number, options: WorldOptions): Promise
     admin: createAdmin(world, mounts),
     faults: createInjector(world),
     complete,
-    host: (node) => hosts.find(({ name }) => name === node)!,
+    host: world.host,
     guestsOf: (vm) => hosts.flatMap((host) => runningGuests(host, vm).map(() => host.name)),
     isWriting(vm) {
       const since = clock.now() - 2 * WRITE_INTERVAL_MS

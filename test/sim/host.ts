@@ -33,6 +33,7 @@ import { findDevice } from './devices.ts'
 import { dataDrivers, SPARE_DISK_TOOLS, spareDiskInventory } from './drivers.ts'
 import type { Journal } from './journal.ts'
 import type { Network } from './network.ts'
+import { type Promotions, watchPromotions } from './promotions.ts'
 import type { PeerNetwork } from './vms/migration.ts'
 import { createVmNode, type VmNode } from './vms/node.ts'
 
@@ -78,8 +79,7 @@ export interface SimulatedHost {
   poolDelayMs: number
   /** The pool has no space for volumes, snapshots or writes to unreplicated volumes. */
   isPoolFull: boolean
-  /** Whether a call to its disk has ever failed. */
-  hasDiskFailed: boolean
+  readonly promotions: Promotions
   readonly vms: VmNode
   /** Whether its agent has a session and the latest desired state. */
   isConnected(): boolean
@@ -149,7 +149,7 @@ export function createHost(options: HostOptions): SimulatedHost {
     diskFaults: 0,
     poolDelayMs: CALL_MS,
     isPoolFull: false,
-    hasDiskFailed: false,
+    promotions: watchPromotions(name, options.replication, replicated),
     vms: createVmNode({
       ...options,
       replicated,
@@ -227,7 +227,7 @@ export function createHost(options: HostOptions): SimulatedHost {
         if (!own.alive) throw new KeelsonError('CANCELLED', 'the agent is dead')
 
         if (rng.next() < host.diskFaults) {
-          host.hasDiskFailed = true
+          host.promotions.noteDiskFailure()
           throw new KeelsonError('UNAVAILABLE', 'simulated failure of the disk')
         }
       }

@@ -38,8 +38,8 @@ export function isInRemoteClass({ disk }: World, { spec }: Volume): boolean {
 
 /** Starts the check. A primary may outlive its disk, or its class's consent, but not begin so. */
 export function watchLocalAccess(world: World): void {
-  world.replication.onDisklessPromotion((node, uid) => {
-    const volume = committedVolume(world.disk, uid)
+  world.replication.onPromotion((node, uid, hasDisk) => {
+    const volume = hasDisk ? undefined : committedVolume(world.disk, uid)
     if (!volume || isInRemoteClass(world, volume)) return
 
     world.report(`diskless primary: ${volume.meta.name} has local access, but no disk on ${node}`)

@@ -19,6 +19,7 @@ export interface LostStore {
 
 /** More than the moment that `cluster status` allows a current keeper to lack. */
 const MOMENT_MS = 2_500
+const POSITION_KEY = 'position/current'
 
 /** Stops the coordinator at this very step. Only one store can be lost at a time. */
 export function loseStore(cluster: Cluster): LostStore {
@@ -76,6 +77,10 @@ async function replaceStore({ world }: Cluster, { store, summary }: Replay): Pro
   const { disk } = world
   const { records } = await readAll(store, '')
   const revision = disk.revision - (sequenceOf(disk) - summary.position.sequence)
+
+  // The replay numbers its revisions itself, and ends with the precautions for missing keepers.
+  const end = records.find(({ key }) => key === POSITION_KEY)!
+  const precautions = JSON.parse(end.value).r.sequence - summary.position.sequence
   const replayed = new Map(records.map((record) => [record.key, record]))
 
   for (const key of new Set([...disk.records.keys(), ...replayed.keys()])) {
@@ -83,7 +88,7 @@ async function replaceStore({ world }: Cluster, { store, summary }: Replay): Pro
 
     // Later transactions, or the precautions for a missing keeper, have changed the other records.
     const isUnchanged = stored ? stored.modRevision <= revision : revision === disk.revision
-    const isComparable = isUnchanged && (own?.modRevision ?? 0) <= revision
+    const isComparable = isUnchanged && (own?.modRevision ?? 0) <= store.revision - precautions
     if (isComparable && stored?.value !== own?.value) world.report(`wrong replay: ${key} differs`)
   }
 
@@ -99,7 +104,7 @@ function currentKeepersOf({ world }: Cluster): string[] {
 }
 
 function sequenceOf(disk: MemoryDisk): number {
-  return readCommitted<Position>(disk, 'position/current')?.sequence ?? 0
+  return readCommitted<Position>(disk, POSITION_KEY)?.sequence ?? 0
 }
 
 function archivedSequence({ archive }: SimulatedHost): number {

@@ -27,7 +27,10 @@ export function mayHaveOnlyCopy(world: World, volume: Volume, node: string): boo
   if (complete.some((other) => resourceOn(world, volume, other)?.role === 'Primary')) return false
 
   // DRBD 8.4 calls a disk that came up alone Consistent. It may have failed under this writer.
-  const isWriter = record.status.attachments?.some((attachment) => attachment.node === node)
+  const uid = contentUidOf(volume)
+  const isWriter =
+    record.status.attachments?.some((attachment) => attachment.node === node) ||
+    world.host(node).promotions.mayBePrimary(uid)
   if (
     isWriter &&
     complete.every((other) => resourceOn(world, volume, other)?.disk === 'Consistent')
@@ -41,7 +44,7 @@ export function mayHaveOnlyCopy(world: World, volume: Volume, node: string): boo
   const mayBeDiskless = (writer: string): boolean =>
     writer === '' ||
     isInRemoteClass(world, record) ||
-    world.hosts.some(({ hasDiskFailed, name }) => name === writer && hasDiskFailed)
+    world.host(writer).promotions.hasDiskFailed(uid)
 
   const isAnywhere = soleCopies.some((grant) => grant.remote && mayBeDiskless(grant.node))
 

@@ -43,6 +43,8 @@ export interface World {
   /** The nodes that have not been destroyed. */
   hosts: readonly SimulatedHost[]
   readonly destroyedNodes: readonly string[]
+  /** Finds a destroyed node too. */
+  host(node: string): SimulatedHost
   /** The cluster state; undefined while no coordinator serves. */
   state(): StateView | undefined
   /** The notes and the cluster's events, oldest first. */
@@ -155,6 +157,7 @@ export function createWorld(seed: number, options: WorldOptions = {}): World {
     get destroyedNodes() {
       return hosts.filter((host) => !world.hosts.includes(host)).map(({ name }) => name)
     },
+    host: (node) => hosts.find(({ name }) => name === node)!,
     history: () =>
       notes.map(({ text, time }) => `${String(time - START_MS).padStart(8)} ms  ${text}`),
     hosts: [],

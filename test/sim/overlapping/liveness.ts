@@ -87,8 +87,8 @@ export async function fenceIfRequired(run: Cluster, broken: string): Promise<voi
 
   // A guest that hangs on a healthy node needs a grant, and nobody's fencing. But the source of its
   // migration is a second writer until it has let go of the disks.
-  const isWriter = ({ status }: Volume): boolean =>
-    status.writers?.some(({ node }) => node === broken) ?? false
+  const isWriter = (volume: Volume): boolean =>
+    run.host(broken).promotions.mayBePrimary(contentUidOf(volume))
 
   const awaitsFencing = (vm: VirtualMachine): boolean =>
     namesFencing(vm, broken) &&

@@ -50,8 +50,8 @@ export interface FakeReplicationNetwork {
   dropPackets(from: string, to: string): void
   /** Whether packets pass in both directions. */
   isLinked(a: string, b: string): boolean
-  /** Calls back at the moment at which a node without an attached disk becomes Primary. */
-  onDisklessPromotion(listener: (node: string, uid: string) => void): void
+  /** Calls back at the moment at which a node becomes Primary. */
+  onPromotion(listener: (node: string, uid: string, hasDisk: boolean) => void): void
 }
 
 /** A DRBD device as its consumer sees it. */
@@ -139,10 +139,10 @@ export function createFakeReplicationNetwork(
         if (group.members.has(node)) settleReplicaGroup(fabric, group)
       }
     },
-    onDisklessPromotion(listener) {
-      fabric.promotionListeners.add((member) => {
-        if (!attachedMetadataOf(member)) listener(member.kernel.node, member.config.uid)
-      })
+    onPromotion(listener) {
+      fabric.promotionListeners.add((member) =>
+        listener(member.kernel.node, member.config.uid, attachedMetadataOf(member) !== undefined),
+      )
     },
     dropPackets: (from, to) => fabric.lossy.add(`${from}>${to}`),
     isLinked: (a, b) =>
