@@ -81,6 +81,7 @@ inline catchUp(n) {
   (IN(listed & ~alone & ~borrowing, n) || READS_ALL || \
    (retired || provenCopies < COPIES) && (!writers || IN(CONFIRMED, n)))
 
+/* The handshake decides this, so it holds before the bitmaps are exchanged or a resync runs. */
 #define COMPARED_WITH(n) \
   (THOSE(LINKED, n) & (THOSE(IS_NOT_NEWER, n) & ~DISKLESS | \
     (WITHOUT(GENERATION_ORDER) -> INCONSISTENT : 0) | \

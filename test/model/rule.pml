@@ -119,6 +119,7 @@ inline startGuest(n) {
 
 #define IS_FREE(n) IN(attachable & ~writers & ~refused & ~lagging, n)
 
+/* An attached node that still waits for this step has no state here, and needs no fencing. */
 inline attach(n) {
   IS_FREE(n) && (!writers || WITHOUT(NO_OTHER_WRITER)) && HAS_PROOF(n) ->
   printf("%c is Attached\n", 'A' + n);
