@@ -73,3 +73,14 @@ it('lets the frozen target of a migration on DRBD 8.4 take over, if the source d
     await expectRepaired(scenario)
     expect(statusOf(scenario).discardingNode).toBeUndefined()
   }))
+
+it('lets a pair of DRBD 8.4 go on without a second primary that dies before its detach', () =>
+  runScenario({ drbd: 8 }, async (scenario) => {
+    const { faults, run } = scenario
+    const [, target = ''] = await shareVolume(scenario, 2)
+
+    faults.powerOff(target)
+    await run('DetachVolume', { volume: 'v', node: target })
+    expect(await untilWritten(scenario)).toBeLessThan(15_000)
+    await expectRepaired(scenario)
+  }))

@@ -26,6 +26,7 @@ import {
   canEnforceCopies,
   findSoleCopy,
   hasLostDisk,
+  needsEveryDisk,
   soleCopyOn,
   withSoleCopy,
 } from './sole-copies.ts'
@@ -142,9 +143,8 @@ function mayLeaveSecondPrimary(state: StateView, volume: Volume, node: string): 
   if (second === undefined) return true
 
   const isSource = volume.status.attachments?.[0]?.node === node
-  const isPair = dataReplicas(volume).length === 2 && !findSoleCopy(volume, second)
   const hasLeft = isNodeLost(state, volume, second) || findSoleCopy(volume, node)?.stage === 'Alone'
-  return isSource && isPair && hasLeft
+  return isSource && needsEveryDisk(volume, second) && hasLeft
 }
 
 function isGrowing({ spec, status }: Volume): boolean {

@@ -101,7 +101,8 @@ export function requireCurrentReplica(state: StateView, volume: Volume): void {
 /** A writer can get no grant during a live migration, or before it is proven current. */
 function whyMembersMustStay(state: StateView, volume: Volume): Obstacle | undefined {
   const unconfirmed = activeWriters(volume).find(({ isUnconfirmed }) => isUnconfirmed)
-  const isDualPrimary = (volume.status.attachments?.length ?? 0) > 1
+  const isDualPrimary =
+    Math.max(volume.status.attachments?.length ?? 0, activeWriters(volume).length) > 1
   if (!unconfirmed && !isDualPrimary) return undefined
 
   // A new peer lifts the freeze of DRBD 8.4. On DRBD 9 it can raise the number of disks that a

@@ -137,15 +137,15 @@ describe('a writer', () => {
   })
 
   it('needs a new proof, and gets no grant before it, after a live migration', async () => {
-    const cluster = await withReplicas(2, ATTACH, 'volume attach v --node b --shared 60000')
+    const cluster = await withReplicas(3, ATTACH, 'volume attach v --node b --shared 60000')
     expect(writersOf(cluster)).toEqual(['a Attached', 'b Attached'])
 
     report(cluster, 'a', { without: 'b' })
-    report(cluster, 'b', { without: 'a' })
+    report(cluster, 'b', { without: 'ac' })
     expect(soleCopiesOf(cluster)).toEqual([])
 
     await cluster.script('volume detach v --node a')
-    report(cluster, 'b', { without: 'a' })
+    report(cluster, 'b', { without: 'ac' })
     expect(writersOf(cluster)).toEqual(['a Detaching', 'b Attached unconfirmed'])
     expect(told(cluster, 'b').copies).toBe(2)
 

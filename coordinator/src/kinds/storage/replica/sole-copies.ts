@@ -11,7 +11,13 @@ import {
   type SoleCopyStage,
   type Volume,
 } from '@keelson/shared/model'
-import { isLimitedToTwoNodes, type StateView, writesAloneByDesign } from '../../../state/index.ts'
+import {
+  dataReplicas,
+  isLimitedToTwoNodes,
+  MINIMUM_COPIES,
+  type StateView,
+  writesAloneByDesign,
+} from '../../../state/index.ts'
 import { inSyncWith } from './current-replicas.ts'
 import { retiredReplicas } from './retirement.ts'
 import { findReplica, unlessEmpty, withStatus } from './status.ts'
@@ -20,6 +26,12 @@ import { activeWriters } from './writers.ts'
 /** The entry of a node. */
 export function findSoleCopy({ status }: Volume, node: string): SoleCopy | undefined {
   return status.soleCopies?.find((copy) => copy.node === node)
+}
+
+/** Whether the node completes no write without each of the other disks, which is so in a pair. */
+export function needsEveryDisk(volume: Volume, node: string): boolean {
+  const diskCount = dataReplicas(volume).length + (volume.status.retiredNodes?.length ?? 0)
+  return diskCount === MINIMUM_COPIES && !findSoleCopy(volume, node)
 }
 
 /** Adds an entry, or replaces that of its node. */

@@ -39,15 +39,29 @@ function whyWriterWaits(state: StateView, volume: Volume, replica: Replica): Obs
   // DRBD 8.4 has no quorum. Its primary freezes, and gets no grant while it is unconfirmed.
   const isStopped = replication?.role !== 'Primary' || replication.suspended.includes('fencing')
   const awaitsProof = stage === 'Waiting' || (isUnconfirmed && isStopped)
-  if (!awaitsProof && !lacksQuorum && !lacksData) return undefined
+  const byRival = isStopped && !isGranted ? whyRivalBlocks(state, volume, node) : undefined
+  if (!awaitsProof && !lacksQuorum && !lacksData) return byRival
 
   const needsProof = awaitsProof || isUnconfirmed || lacksData
   const noProof = needsProof ? whyUnproven(state, volume, replica) : undefined
-  if (noProof || (!lacksQuorum && !lacksData)) return noProof
+  if (noProof || (!lacksQuorum && !lacksData)) return noProof ?? byRival
 
   return {
     problem: `${node} reaches ${lacksData ? 'no replica' : 'too few replicas'} with every write`,
     remedy: describeMissingPeers(state, volume, replica),
+  }
+}
+
+/** The other node of a live migration holds back a promotion or a grant until it has ended. */
+function whyRivalBlocks(state: StateView, volume: Volume, node: string): Obstacle | undefined {
+  const rival = activeWriters(volume).find(
+    (writer) => writer.node !== node && !isOnline(state, writer.node),
+  )?.node
+  if (rival === undefined || !mayStillWrite(state, volume, rival)) return undefined
+
+  return {
+    problem: `${rival} is offline and may still write`,
+    remedy: `bring ${rival} back, or if it is off: keelson node confirm-off ${rival}`,
   }
 }
 

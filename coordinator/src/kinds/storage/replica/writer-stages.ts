@@ -18,7 +18,13 @@ import {
 import { isOnline } from '../../common/lookup.ts'
 import { inSyncWith, isCurrent, isGivenUp } from './current-replicas.ts'
 import { hasApplied, isFresh, withNewEpoch } from './epochs.ts'
-import { afterConfirmation, afterRelease, findSoleCopy, withoutSoleCopy } from './sole-copies.ts'
+import {
+  afterConfirmation,
+  afterRelease,
+  findSoleCopy,
+  needsEveryDisk,
+  withoutSoleCopy,
+} from './sole-copies.ts'
 import { findReplica, withStatus } from './status.ts'
 import { isConfirmedOff } from './unreachable-node.ts'
 import {
@@ -61,7 +67,7 @@ function afterDetach(state: StateView, volume: Volume, writer: PossibleWriter): 
   // A second primary may have missed the last writes of the one that leaves.
   let detached = withWriter(volume, node, { ...writer, stage: 'Detaching' })
   for (const other of activeWriters(volume)) {
-    if (other.node === node) continue
+    if (other.node === node || needsEveryDisk(volume, node)) continue
 
     detached = withWriter(detached, other.node, { ...other, isUnconfirmed: true })
     detached = withNewEpoch(state, detached, other.node)
