@@ -1,10 +1,5 @@
 /** Logs in to the servers that a restore names, and reads their archives. */
-import { readFile } from 'node:fs/promises'
-import { join } from 'node:path'
-import { ARCHIVE_LOG_FILE, ARCHIVE_NODE_FILE } from '@keelson/shared/archive'
 import { errorChain, KeelsonError } from '@keelson/shared/errors'
-import { exists } from '@keelson/shared/exec'
-import { unreadableFileError } from '../../../errors/index.ts'
 import {
   type ArchiveCopy,
   agentSection,
@@ -93,23 +88,7 @@ export async function controlPlaneAmong(
   return [{ ...first, name, address, role: 'coordinator' }, ...others]
 }
 
-/** The archives on the servers and in local directories. */
-export async function readArchives(
-  servers: readonly NamedServer[],
-  directories: readonly string[],
-): Promise<ArchiveCopy[]> {
-  const fetched = await inParallel(servers, fetchArchive)
-  const local = await Promise.all(directories.map(readLocalArchive))
-  return [...fetched.filter((archive) => archive !== undefined), ...local]
-}
-
-async function readLocalArchive(directory: string): Promise<ArchiveCopy> {
-  const read = (name: string): Promise<Buffer> =>
-    readFile(join(directory, name)).catch((cause) => {
-      throw unreadableFileError(join(directory, name), cause)
-    })
-
-  const node = (await read(ARCHIVE_NODE_FILE)).toString().trim()
-  const hasLog = await exists(join(directory, ARCHIVE_LOG_FILE))
-  return { node, log: hasLog ? await read(ARCHIVE_LOG_FILE) : Buffer.alloc(0) }
+/** The archives on the servers. */
+export async function fetchArchives(servers: readonly NamedServer[]): Promise<ArchiveCopy[]> {
+  return (await inParallel(servers, fetchArchive)).filter((archive) => archive !== undefined)
 }

@@ -13,6 +13,7 @@ import {
 } from '../../../context/index.ts'
 import {
   API_PORT,
+  type ArchiveCopy,
   findRelease,
   findRestoreTargets,
   installStateBackups,
@@ -30,20 +31,18 @@ import type { Session } from '../../../verb/index.ts'
 import { createLogins, type LoginValues } from './logins.ts'
 import { installControlPlanePackages, type NewServerValues } from './new-server.ts'
 import { approve, printOutcome, reporter } from './prompts.ts'
+import { type RestoreFiles, readLocalInput } from './restore-files.ts'
 import {
   controlPlaneAmong,
+  fetchArchives,
   type NamedServer,
   openNamedServers,
-  readArchives,
 } from './restore-servers.ts'
 import { savedKeyPath } from './saved-key.ts'
 
 /** What the operator has asked for. Paths are absolute. */
-export interface RestoreRequest extends LoginValues, NewServerValues {
+export interface RestoreRequest extends LoginValues, NewServerValues, RestoreFiles {
   readonly urls: readonly string[]
-  readonly backupFile: string | undefined
-  readonly keyFile?: string | undefined
-  readonly archiveDirectories?: readonly string[]
   /** Flags about the archives, for the coordinator's `restore`. */
   readonly archiveFlags?: readonly string[]
   readonly withoutArchive: boolean
@@ -56,12 +55,13 @@ const PROBE_MS = 10_000
 
 /** Changes nothing until the coordinator's program has accepted all input in a dry run. */
 export async function restoreCluster(session: Session, request: RestoreRequest): Promise<void> {
+  const localArchives = await readLocalInput(request)
   using logins = createLogins(session, request)
   const named = await openNamedServers(logins, request.urls)
   const members = await controlPlaneAmong(session, logins, named, request)
   const targets = await findRestoreTargets(members)
   const install = await chooseInstallation(session, targets, request)
-  const readInput = (): Promise<RestoreInput> => gatherInput(session, named, request)
+  const readInput = (): Promise<RestoreInput> => gatherInput(session, named, localArchives, request)
 
   session.progress.show('checking the archives and the backup')
   const release = install?.servers.includes(targets.writer) ? install.release : undefined
@@ -118,10 +118,11 @@ async function chooseInstallation(
 async function gatherInput(
   session: Session,
   servers: readonly NamedServer[],
+  localArchives: readonly ArchiveCopy[],
   request: RestoreRequest,
 ): Promise<RestoreInput> {
-  const { archiveDirectories = [], archiveFlags = [], backupFile } = request
-  const archives = request.withoutArchive ? [] : await readArchives(servers, archiveDirectories)
+  const { archiveFlags = [], backupFile, withoutArchive } = request
+  const archives = withoutArchive ? [] : [...(await fetchArchives(servers)), ...localArchives]
   if (archives.length === 0 && !backupFile) {
     throw new KeelsonError('NOT_FOUND', 'none of these servers has an archive', {
       details: ['name the nodes that keep it, or pass a backup'],
