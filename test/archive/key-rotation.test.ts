@@ -138,3 +138,19 @@ it('opens the archives of schema version 28, and leaves their key with the upgra
   await expectRecovery(rig, savedByUpgrade)
   expect(await readableWith(rig, documented)).toEqual([])
 })
+
+it('leaves the former key with the upgrade, if a rotation of 0.5.0 is in progress', async () => {
+  const rig = await startRig({ forms: { ...RECORD_SCHEMAS, newest: 27 } })
+  await rotate(rig)
+
+  const savedByUpgrade = keyOf(rig)
+  await rig.changeLeader(undefined, RECORD_SCHEMAS)
+  for (const keeper of rig.keepers) await keeper.connect()
+  await rig.clock.run(15_000)
+
+  await expectRecovery(rig, savedByUpgrade)
+  expect(await readableWith(rig, rig.key)).toEqual([])
+
+  await retire(rig)
+  await expectRecovery(rig, savedByUpgrade)
+})

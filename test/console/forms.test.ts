@@ -165,7 +165,12 @@ it('manages pools, storage classes and tokens', async () => {
   await user.visit('tokens')
   await act('New join token', { 'Node name': 'spare' })
   await act('Revoke', {}, row('spare'))
-  await act('Rotate CA')
+  await user.open('Rotate CA', { 'Key saved outside the cluster': true })
+  const shownKey = await visibleText(user.dialog.locator('.one-time-secret'))
+  await submit()
+
+  const key = await cluster.ok('cluster archive-key export')
+  expect(key.split(':').slice(0, 3).join(':')).toBe(shownKey)
   await shows('The new CA issues node certificates')
   await user.open('New token', { User: 'Ada L', Role: 'admin', Tenant: 'shop' })
   await shows(/refused.*"Ada L"/s, user.dialog)

@@ -100,7 +100,10 @@ it('rotates the CA under load, with no change lost and no node offline', async (
   const first = await leaderIndex()
   agents.setPaused(true)
 
-  const started = (await api.cluster.rotateCa()).status!
+  await expect(api.cluster.rotateCa()).rejects.toThrow('needs a new key for the state archive')
+  expect((await api.cluster.getCaStatus()).status!.next).toBeUndefined()
+
+  const started = (await api.cluster.rotateCa({ archiveSecret: 'ab'.repeat(32) })).status!
   await coordinators[first]!.stop('SIGKILL')
   agents.setPaused(false)
   expect(started.stage).toBe(CaStage.CA_STAGE_TRUSTING)

@@ -164,7 +164,7 @@ async function restore(name: string): Promise<void> {
 }
 
 async function rotate(pending: readonly string[] = []): Promise<void> {
-  await cluster.rotateCa()
+  await cluster.rotateCa({ archiveSecret: 'ab'.repeat(32) })
   cluster = await client()
   await expect.poll(caStatus).toMatchObject({
     stage: CaStage.CA_STAGE_REISSUING,

@@ -1,19 +1,7 @@
-/** Defines the dialogs that rotate the cluster CA and revoke node certificates. */
-import { callApi, retireCa, revokeNodeCertificate, rotateCa } from '@keelson/shared/web'
+/** Defines the dialogs that retire the old cluster CA and revoke node certificates. */
+import { callApi, retireCa, revokeNodeCertificate } from '@keelson/shared/web'
 import { cli } from '../forms/index.ts'
 import type { Action, Managed } from './action.ts'
-
-/** Starts a CA rotation. */
-export const ROTATE_CA: Action<Managed> = {
-  title: 'Rotate CA',
-  done: 'started',
-  method: 'RotateCa',
-  commandOf: () => cli('cluster ca rotate', []),
-  async run(_, __, dryRun) {
-    await callApi(rotateCa, { dryRun })
-    return 'Nodes move to a new CA. Clients keep working until you retire the old one.'
-  },
-}
 
 /** Completes a CA rotation. Only the CLI can leave nodes or clients behind. */
 export const RETIRE_CA: Action<Managed> = {

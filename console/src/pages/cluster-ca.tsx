@@ -5,10 +5,12 @@
 import type { CaCertificate, CaStage, CaStatus } from '@keelson/shared/model'
 import { getCaStatus } from '@keelson/shared/web'
 import type { JSX } from 'preact'
-import { ActionButtons, NEW_RESOURCE, RETIRE_CA, REVOKE_NODE, ROTATE_CA } from '../actions/index.ts'
+import { useMemo } from 'preact/hooks'
+import { ActionButtons, NEW_RESOURCE, RETIRE_CA, REVOKE_NODE } from '../actions/index.ts'
 import { type Column, Facts, QueryView, Section, Table } from '../components/index.ts'
 import { useQuery } from '../data/index.ts'
 import { formatDateTime } from '../format.ts'
+import { createRotation } from './cluster-ca-rotation.tsx'
 
 const STAGES: Readonly<Record<CaStage, string>> = {
   Stable: 'None in progress',
@@ -35,7 +37,8 @@ export function ClusterCa(): JSX.Element {
 
 function CaSection({ status }: { readonly status: CaStatus }): JSX.Element {
   const { current, needsBackup, next, pendingClients, pendingNodes, revokedNodes, stage } = status
-  const actions = [next ? RETIRE_CA : ROTATE_CA, REVOKE_NODE]
+  const rotation = useMemo(createRotation, [current.fingerprint])
+  const actions = [next ? RETIRE_CA : rotation, REVOKE_NODE]
   const pending = [
     ...pendingNodes.map(({ name, reason }) => ({ name: `Node ${name}`, reason })),
     ...pendingClients.map(({ reason, tokenId, user }) => ({

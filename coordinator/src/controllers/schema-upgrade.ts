@@ -6,6 +6,7 @@ import type { CoordinatorMember } from '@keelson/shared/model'
 import type { Clock } from '@keelson/shared/runtime'
 import type { Admission } from '../kinds/index.ts'
 import { type StoredSchemaVersions, storedSchemaVersions } from '../state/index.ts'
+import { nextArchiveSecret } from '../store/archive/index.ts'
 import type { Pipeline } from '../store/commit/index.ts'
 import { submitInBatches } from './isolation.ts'
 
@@ -33,7 +34,8 @@ export function createSchemaUpgradeController(
   let known = { form: 0, since: 0 }
 
   const set = async (next: StoredSchemaVersions) => {
-    await pipeline.submit(admission.plain('SetRecordForms', ACTOR, { forms: next }))
+    const fields = { forms: next, archiveSecret: nextArchiveSecret(state) }
+    await pipeline.submit(admission.plain('SetRecordForms', ACTOR, fields))
   }
 
   return async (signal) => {

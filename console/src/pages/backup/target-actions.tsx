@@ -20,6 +20,7 @@ import {
   flagValue,
   nameField,
   optionOf,
+  randomKey,
   sizeValue,
   type UseOptions,
   type Values,
@@ -95,8 +96,7 @@ const EXISTING_KEY: Field = {
 }
 
 function keyFields(): Field[] {
-  const random = [...crypto.getRandomValues(new Uint8Array(32))]
-  const newKey = random.map((byte) => byte.toString(16).padStart(2, '0')).join('')
+  const newKey = randomKey()
   return [
     {
       name: 'keySource',

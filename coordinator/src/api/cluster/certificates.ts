@@ -22,6 +22,11 @@ import {
   trustedCaBundle,
 } from '../../auth/authority/index.ts'
 import { needsCaBackup, pendingNodes, revokedNodes } from '../../kinds/index.ts'
+import {
+  FIRST_SCHEMA_WITH_KEY_ROTATION,
+  type StateView,
+  storedSchemaVersions,
+} from '../../state/index.ts'
 import { requireReadAccess, requireWriteAccess } from '../authorization.ts'
 import { authorizeMutation } from '../mutation.ts'
 import type { CurrentTerm, Term } from '../term.ts'
@@ -66,6 +71,8 @@ export function certificateHandlers(
       const name = `Keelson ${clusterId.slice(0, 8)} ${rng.hex(4)}`
       const keys = await createAuthority({ clock, rng, name })
       const next = { ...keys, fingerprint: authorityFingerprint(keys.certificatePem) }
+      if (!dryRun && archiveSecret === undefined) refuseWithoutSecret(term.pipeline.state)
+
       await submit('RotateCa', { next, archiveSecret, dryRun })
       return { status: await statusOf(term, options) }
     },
@@ -100,6 +107,26 @@ export function certificateHandlers(
       return {}
     },
   }
+}
+
+/**
+ * Under the present key, the archive would show the new CA to whoever has a leaked backup. Under a
+ * key that the coordinator chose, nobody could read it if the store were lost before a backup.
+ */
+function refuseWithoutSecret(state: StateView): void {
+  const { written } = storedSchemaVersions(state.cluster.get('info'))
+  if (state.authority.get('ca')!.next || written < FIRST_SCHEMA_WITH_KEY_ROTATION) return
+
+  throw new KeelsonError(
+    'INVALID_ARGUMENT',
+    'a CA rotation needs a new key for the state archive',
+    {
+      details: [
+        'run "keelson cluster ca rotate" with the CLI of 0.6.0 or later, which saves that key',
+        'through the API, save 32 random bytes first, and pass them in hex as archive_secret',
+      ],
+    },
+  )
 }
 
 /** Resolves once the status is durable and this coordinator acts on it. */

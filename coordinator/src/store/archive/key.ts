@@ -31,6 +31,12 @@ export function archiveKeyOf(state: StateView): ArchiveKey {
   return deriveArchiveKey(state.cluster.get('info')!, state.authority.get('ca')!)
 }
 
+/** In hex, the secret of the CA rotation that is in progress. The present key contains it. */
+export function nextArchiveSecret(state: StateView): string | undefined {
+  const { next } = state.authority.get('ca') ?? {}
+  return next && secretOf(state.cluster.get('info')!.clusterId, next).toString('hex')
+}
+
 /** Creates a reader, which starts from the present records of `state` if that is given. */
 export function createKeyReader(forms: RecordSchemas, state?: StateView): KeyReader {
   let info = state?.cluster.get('info')
@@ -62,21 +68,25 @@ export async function readArchiveKeyFromBackup(path: string): Promise<ArchiveKey
  */
 function deriveArchiveKey(info: ClusterInfo, ca: CaRecord): ArchiveKey {
   const { clusterId } = info
-  const derive = (source: Buffer): Buffer =>
-    Buffer.from(hkdfSync('sha256', source, clusterId, ARCHIVE_KEY_PREFIX, 32))
-
-  const secretOf = (privateKeyPem: string, chosen: string | undefined): Buffer =>
-    chosen
-      ? Buffer.from(chosen, 'hex')
-      : derive(createHash('sha256').update(privateKeyPem).digest())
-
-  const first = derive(Buffer.from(deriveReplicationKey(ca), 'hex'))
-  const present = secretOf(ca.privateKeyPem, ca.rotated?.archiveSecret)
-  const next = ca.next ? secretOf(ca.next.privateKeyPem, ca.next.archiveSecret) : present
+  const first = derive(clusterId, Buffer.from(deriveReplicationKey(ca), 'hex'))
+  const present = secretOf(clusterId, { ...ca.rotated, privateKeyPem: ca.privateKeyPem })
+  const next = ca.next ? secretOf(clusterId, ca.next) : present
   if (storedSchemaVersions(info).written < FIRST_SCHEMA_WITH_KEY_ROTATION) {
     return { clusterId, secrets: [first, present, next] }
   }
 
-  // Nobody has a derived secret before a backup has the new CA, which its retirement requires.
+  // Schema version 29 can have a rotation without a secret, whose key changes at the retirement.
   return { clusterId, secrets: ca.next?.archiveSecret ? [next, present] : [present, next] }
+}
+
+function secretOf(
+  clusterId: string,
+  { archiveSecret, privateKeyPem }: { archiveSecret?: string; privateKeyPem: string },
+): Buffer {
+  if (archiveSecret) return Buffer.from(archiveSecret, 'hex')
+  return derive(clusterId, createHash('sha256').update(privateKeyPem).digest())
+}
+
+function derive(clusterId: string, source: Buffer): Buffer {
+  return Buffer.from(hkdfSync('sha256', source, clusterId, ARCHIVE_KEY_PREFIX, 32))
 }

@@ -64,7 +64,7 @@ export const retire = defineVerb({
     // Otherwise --ignore-clients could lock out the caller.
     if (!dryRun) await updateContext(session)
 
-    // A rotation that came without a secret changes the key now.
+    // The rotation may have been started elsewhere.
     if (!dryRun) await saveArchiveKey(session)
 
     const client = await session.client()

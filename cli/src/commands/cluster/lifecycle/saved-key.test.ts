@@ -10,7 +10,7 @@ const [OLDEST = '', PRESENT = ''] = ['0', '1'].map((digit) => digit.repeat(64))
 let cluster: FakeCluster
 let path: string
 /** The secret of the rotation, and the saved key at the moment of that request. */
-let rotation: { secret: string | undefined; saved: string }
+let rotation: { secret: string | undefined; saved: string } | undefined
 
 beforeAll(async () => {
   cluster = await createFakeCluster()
@@ -26,7 +26,10 @@ beforeAll(async () => {
     },
   }
 })
-beforeEach(() => rm(path, { recursive: true, force: true }))
+beforeEach(async () => {
+  rotation = undefined
+  await rm(path, { recursive: true, force: true })
+})
 afterAll(() => cluster.close())
 
 function rotate(...flags: string[]) {
@@ -38,15 +41,17 @@ it('saves a new secret privately before the cluster uses it, beside the earlier 
   await writeFile(path, keyOf(OLDEST))
 
   expect(await rotate()).toMatchObject({ code: 0 })
-  expect(rotation.saved).toBe(`${keyOf(rotation.secret!, PRESENT, OLDEST)}\n`)
+  expect(rotation!.saved).toBe(`${keyOf(rotation!.secret!, PRESENT, OLDEST)}\n`)
   expect((await stat(path)).mode & 0o777).toBe(0o600)
 })
 
-it('sends no secret that it could not save', async () => {
+it('refuses to rotate if it cannot save the secret, and says why', async () => {
   await mkdir(path)
 
-  expect((await rotate()).stderr).toContain('the key of the archive was not saved')
-  expect(rotation.secret).toBeUndefined()
+  const { code, stderr } = await rotate()
+  expect(code).not.toBe(0)
+  expect(stderr).toMatch(/the CA was not rotated.*cannot write .*archive-c1.key.*EISDIR/s)
+  expect(rotation).toBeUndefined()
 })
 
 it('saves nothing in a dry run', async () => {

@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto'
 import { readFile } from 'node:fs/promises'
 import { ClusterServiceService } from '@keelson/shared/api'
 import { type ArchiveKey, formatArchiveKey, parseArchiveKey } from '@keelson/shared/archive'
-import { errorChain } from '@keelson/shared/errors'
+import { errorChain, isCode, KeelsonError } from '@keelson/shared/errors'
 import { writePrivately } from '../../../context/index.ts'
 import { besideContext } from '../../../servers/index.ts'
 import type { Session } from '../../../verb/index.ts'
@@ -18,20 +18,33 @@ export function savedKeyPath({ terminal }: Session, clusterId: string): string {
 
 /** Saves the present key. A failure is a warning, because each new backup has it too. */
 export async function saveArchiveKey(session: Session): Promise<void> {
-  await orWarn(session, async () => save(session, await fetchKey(session)))
+  try {
+    await save(session, await fetchKey(session))
+  } catch (error) {
+    session.terminal.signal.throwIfAborted()
+    session.progress.warn(`the key of the archive was not saved: ${errorChain(error)}`)
+  }
 }
 
 /**
  * Chooses the secret for a CA rotation, in hex. It is saved before the cluster uses it, so that the
- * store can be lost at any moment. Undefined, with a warning, if it cannot be saved.
+ * store can be lost at any moment. Raises if it cannot be saved. Undefined for a coordinator from
+ * before the archive.
  */
-export function prepareArchiveSecret(session: Session): Promise<string | undefined> {
-  return orWarn(session, async () => {
-    const secret = randomBytes(32)
-    const { clusterId, secrets } = await fetchKey(session)
-    await save(session, { clusterId, secrets: [secret, ...secrets] })
-    return secret.toString('hex')
+export async function prepareArchiveSecret(session: Session): Promise<string | undefined> {
+  const key = await fetchKey(session).catch((error) => {
+    if (!isCode(error, 'UNIMPLEMENTED')) throw error
   })
+  if (!key) return undefined
+
+  const secret = randomBytes(32)
+  await save(session, { ...key, secrets: [secret, ...key.secrets] }).catch((cause) => {
+    const { code, details } = KeelsonError.from(cause)
+    const problem = 'the CA was not rotated, because the new key of the archive cannot be saved'
+    throw new KeelsonError(code, problem, { cause, details })
+  })
+
+  return secret.toString('hex')
 }
 
 async function fetchKey(session: Session): Promise<ArchiveKey> {
@@ -53,14 +66,4 @@ async function save(session: Session, { clusterId, secrets }: ArchiveKey): Promi
   const kept = [...secrets, ...earlier].slice(0, KEPT_SECRETS)
   await writePrivately(path, `${formatArchiveKey({ clusterId, secrets: kept })}\n`)
   session.progress.note(`saved the key for "keelson cluster restore" in ${path}`)
-}
-
-async function orWarn<T>(session: Session, work: () => Promise<T>): Promise<T | undefined> {
-  try {
-    return await work()
-  } catch (error) {
-    session.terminal.signal.throwIfAborted()
-    session.progress.warn(`the key of the archive was not saved: ${errorChain(error)}`)
-    return undefined
-  }
 }

@@ -42,7 +42,11 @@ declare module '../../common/command.ts' {
     /** Records that a complete cluster backup was delivered. */
     readonly RecordBackup: { readonly revision: number }
     /** Sets the schema versions in which records are stored from now on. */
-    readonly SetRecordForms: { readonly forms: StoredSchemaVersions }
+    readonly SetRecordForms: {
+      readonly forms: StoredSchemaVersions
+      /** For a CA rotation that began before rotations replaced the archive's key. */
+      readonly archiveSecret?: string | undefined
+    }
     /** Rewrites records unchanged, in the current schema version. */
     readonly RewriteRecords: { readonly kind: RecordKind; readonly ids: readonly string[] }
     readonly PruneHistory: { readonly keepEvents: number; readonly keepOperations: number }

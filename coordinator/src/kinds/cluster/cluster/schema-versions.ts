@@ -1,5 +1,10 @@
 /** Changes the store's schema version and rewrites records in it. */
-import { createDraft, type StateView, storedSchemaVersions } from '../../../state/index.ts'
+import {
+  createDraft,
+  FIRST_SCHEMA_WITH_KEY_ROTATION,
+  type StateView,
+  storedSchemaVersions,
+} from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
 import { requireFound } from '../../common/lookup.ts'
 
@@ -9,11 +14,17 @@ import { requireFound } from '../../common/lookup.ts'
  */
 export function decideSetRecordForms(
   state: StateView,
-  { forms, stamp }: CommandOf<'SetRecordForms'>,
+  { archiveSecret, forms, stamp }: CommandOf<'SetRecordForms'>,
 ): Decision {
   const info = requireFound(state.cluster.get('info'), 'cluster', 'info')
   const draft = createDraft(state, stamp)
   draft.put('cluster', 'info', { ...info, forms })
+
+  // The archive must not show the new CA to the key of a backup from before the rotation.
+  const ca = state.authority.get('ca')
+  if (archiveSecret && ca?.next && forms.written >= FIRST_SCHEMA_WITH_KEY_ROTATION) {
+    draft.put('authority', 'ca', { ...ca, next: { archiveSecret, ...ca.next } })
+  }
 
   if (forms.written !== storedSchemaVersions(info).written) {
     const message = `the store now uses schema version ${forms.written}; older coordinators can no longer lead`

@@ -152,7 +152,7 @@ export interface RotateCaRequest {
   dryRun: boolean;
   /**
    * 32 random bytes in lowercase hex, which encrypt the state archive from now on. Save them first.
-   * Without them, the key changes only with RetireCa, and the old key can read the new CA.
+   * Required, except in a dry run or while a rotation is in progress.
    */
   archiveSecret?: string | undefined;
 }
