@@ -1,10 +1,13 @@
 /** The store of a real coordinator is lost, and is restored from the archives of real agents. */
 import { cp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { text } from 'node:stream/consumers'
+import { setTimeout as delay } from 'node:timers/promises'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { send } from '../../coordinator/src/server/coordinator-fixture.ts'
 import { startEtcd } from '../../coordinator/src/store/etcd/fixture.ts'
 import { type StartedCluster, startCluster } from '../programs/cluster.ts'
-import type { Program } from '../programs/index.ts'
+import { access, type Program } from '../programs/index.ts'
 import { detachLoops, execute, type Ran } from './cluster.ts'
 
 const LAUNCHER = join(import.meta.dirname, '../../keelson')
@@ -89,6 +92,13 @@ describe.each(['etcd', 'the embedded store'])('a cluster on %s', (store) => {
   function asRevoked(): Promise<Ran> {
     const environment = { KEELSON_CONFIG: cluster.config, KEELSON_TOKEN: revoked }
     return execute(LAUNCHER, ['tenant', 'list'], environment)
+  }
+
+  async function asRevokedOverHttp(): Promise<string> {
+    const { authority: ca, server } = await access(cluster.config)
+    const url = `https://${server}/keelson.v1.ClusterService/GetClusterStatus`
+    const headers = { authorization: `Bearer ${revoked}` }
+    return send(url, { ca, headers }, {}).then(text, String)
   }
 
   const ARCHIVES = '--archive @n1/archive --archive @n2/archive'
@@ -215,6 +225,37 @@ describe.each(['etcd', 'the embedded store'])('a cluster on %s', (store) => {
     await ask('tenant show newest')
     await untilAccepted('tenant create early')
     expect((await asRevoked()).stderr).toMatch(/token/)
+  })
+
+  it('never accepts a deleted token after its whole server was rolled back', async () => {
+    const { token, userToken } = await ask('cluster token create --user trudy --role admin')
+    revoked = token
+    await coordinator.stop()
+    const rollBack = await snapshotStore()
+    const revisionFile = join(cluster.dataOf(0), 'last-revision.json')
+    const revision = await readFile(revisionFile)
+    await start()
+    await ask(`cluster token delete ${userToken.id}`)
+
+    await rollBack()
+    await writeFile(revisionFile, revision)
+    for (const agent of agents) agent.setPaused(true)
+
+    coordinator = cluster.startCoordinator()
+    let answer: Promise<Ran>
+    try {
+      await expect.poll(asRevokedOverHttp, { interval: 200 }).toContain('accepts no token yet')
+      answer = asRevoked()
+      await delay(2_000)
+    } finally {
+      for (const agent of agents) agent.setPaused(false)
+    }
+
+    expect((await answer).stderr).toMatch(/token is not known/)
+
+    await coordinator.stop()
+    expect(await restore(`${ARCHIVES} --archive-key @key`)).toMatchObject({ code: 0 })
+    await start()
   })
 
   it('needs the key that a CA rotation has saved, and says so to an older one', async () => {

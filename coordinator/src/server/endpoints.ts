@@ -18,6 +18,7 @@ import { advertisedAddress, serverIdentity } from '../auth/server-identity.ts'
 import { type DataDirectory, readProfileLibrary } from '../config/index.ts'
 import type { RunPlacementQuery } from '../placement-worker/index.ts'
 import type { StateView } from '../state/index.ts'
+import { DEFAULT_LEASE_MS } from '../store/index.ts'
 import { openUploads } from '../store/uploads/index.ts'
 import {
   type MetricsServer,
@@ -37,6 +38,7 @@ import { startNotifications } from './notifications.ts'
 import { type PeerTasks, startPeerTasks } from './peers.ts'
 import { startRegistration } from './registration.ts'
 import type { StoreOpener } from './store-opener.ts'
+import { startTokenGate } from './token-gate.ts'
 
 /** Agents renew daily, and can also renew an expired certificate. */
 const AGENT_CERTIFICATE_VALID_FOR_MS = 7 * 24 * 3600 * 1000
@@ -89,7 +91,16 @@ export async function openEndpoints(
   const identity = await serverIdentity(keyring, options, deps)
   await syncContextCaBundle(keyring, deps)
 
-  const trust = { certificates: identity.source, clientTrust, keyring }
+  const leaseMs = deps.leaseMs ?? DEFAULT_LEASE_MS
+  const gate = startTokenGate({ clock, leader, leaseMs, term: source.term })
+
+  const termForToken: TermSelector = (header) => {
+    const term = termFor(header)
+    gate.check(term)
+    return term
+  }
+
+  const trust = { certificates: identity.source, clientTrust, keyring, termForToken }
   let among: PeerTasks | undefined
   let coordinators: readonly string[] = []
   const server = createApiListener(deps, trust, termFor, {
@@ -97,8 +108,11 @@ export async function openEndpoints(
     coordinators: () => coordinators,
     pages: await loadStaticFiles(fileURLToPath(CONSOLE)),
     certificateFor: await loadBrowserCertificate(options, deps),
-    divert: (head, stream, here) =>
-      among?.forwarding ? among.forwarding.divert(head, stream, here) : here(),
+    divert(head, stream, here) {
+      if (head.headers.authorization) gate.hold(stream, here)
+      else if (among?.forwarding) among.forwarding.divert(head, stream, here)
+      else here()
+    },
     elsewhere() {
       const address = leader()
       return address === undefined
@@ -127,7 +141,8 @@ export async function openEndpoints(
     rng,
     version,
     uploads,
-    userOf: (token) => authenticate(termFor(), clock, token),
+    userOf: (token) => authenticate(termForToken(), clock, token),
+    checkTokensTrusted: () => void termForToken(),
     library: await readProfileLibrary(PROFILES),
     caFingerprint: keyring.current().server.fingerprint,
     certificateValidForMs: AGENT_CERTIFICATE_VALID_FOR_MS,
@@ -144,7 +159,7 @@ export async function openEndpoints(
     forwardedCount: () => among?.forwarding?.sessionCount() ?? 0,
     certificate: identity.source.current,
     onRefused: server.auditRefusal,
-    authenticate: (token) => authenticateClusterWide(termFor(acceptsLastKnown), clock, token),
+    authenticate: (token) => authenticateClusterWide(termForToken(acceptsLastKnown), clock, token),
   })
 
   among = startPeerTasks(deps, {
@@ -184,6 +199,7 @@ export async function openEndpoints(
       startMs = tookMs
     },
     async close() {
+      gate.stop()
       await identity.renewal.stop()
       await authorityLoop.stop()
       await downloads.stop()

@@ -94,6 +94,8 @@ interface ListenerTrust {
   readonly certificates: CertificateSource
   readonly clientTrust: ClientTrust
   readonly keyring: Keyring
+  /** Raises UNAVAILABLE while the tokens of that term are not trusted. */
+  readonly termForToken: TermSelector
 }
 
 /** A connection outlives its handshake, and a standby may not know of a retirement yet. */
@@ -112,7 +114,7 @@ interface AuditedServer extends Server {
 /** Creates the server that authenticates users and agents. */
 export function createApiListener(
   { clock, log, options, port, rng }: CoordinatorDeps,
-  { certificates, clientTrust, keyring }: ListenerTrust,
+  { certificates, clientTrust, keyring, termForToken }: ListenerTrust,
   termFor: TermSelector,
   web: Omit<HttpApiOptions, 'checkReady'> &
     Pick<ServerOptions, 'certificateFor' | 'coordinators' | 'divert'>,
@@ -149,7 +151,7 @@ export function createApiListener(
     certificates,
     authenticator: {
       user(token, header) {
-        const term = termFor(header)
+        const term = termForToken(header)
         const user = authenticate(term, clock, token)
         clientTrust.note(term.pipeline.state, token, header(TRUSTED_CAS_HEADER))
         return user

@@ -5,6 +5,7 @@ export {
   checkOneCluster,
   createEtcdClient,
   createSharedStore,
+  DEFAULT_LEASE_MS,
   defragmentNext,
   type EtcdOptions,
   findLeader,

@@ -31,6 +31,8 @@ export interface AgentApiOptions {
   readonly certificateValidForMs: number
   /** Raises UNAVAILABLE on a standby. */
   readonly checkLeading?: () => void
+  /** Raises UNAVAILABLE while the store may have tokens that were deleted. */
+  readonly checkTokensTrusted?: () => void
 }
 
 /** What a certificate for this node name must match; undefined if there is no such node. */
@@ -53,6 +55,8 @@ export function enrollmentHandlers(
   const { current, keyring } = options
   return {
     async enroll(request) {
+      options.checkTokensTrusted?.()
+
       const { admission, pipeline } = current()
       const token = parseJoinToken(request.joinToken)
       if (request.machineKey.length < 32) {

@@ -5,7 +5,7 @@
  */
 import type { Clock } from '@keelson/shared/runtime'
 
-const SHORTEST_MS = 2_000
+export const DEFAULT_LEASE_MS = 2_000
 const LONGEST_MS = 16_000
 /** How long an expiry counts. */
 const MEMORY_MS = 600_000
@@ -18,7 +18,7 @@ export interface LeaseLength {
 }
 
 /** Begins with `baseMs`. */
-export function createLeaseLength(clock: Clock, baseMs: number = SHORTEST_MS): LeaseLength {
+export function createLeaseLength(clock: Clock, baseMs: number = DEFAULT_LEASE_MS): LeaseLength {
   let expiries: readonly number[] = []
   return {
     nextMs() {
