@@ -151,6 +151,15 @@ it('accepts only when each node has reported or is confirmed to be off', async (
   expect(nodesWithGuests(cluster)).toEqual([])
 })
 
+it('waits for a node that had missed an earlier restore when the backup was taken', async () => {
+  await using cluster = await startCluster()
+  const missed = (node: object) => ({ ...node, missedRestore: true })
+  await restoreBackup(cluster, patch(await cluster.records(), 'node/n1', missed))
+  await cluster.connect(cluster.agents.filter(({ node }) => node !== 'n1'))
+  await cluster.wait(30)
+  await expect(createTenant(cluster)).rejects.toMatchObject(ON_HOLD)
+})
+
 it('does not accept while a node that the state lacks may have a replica', async () => {
   await using cluster = await startCluster()
   const backup = await cluster.records()

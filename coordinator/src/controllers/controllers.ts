@@ -3,7 +3,7 @@
  * changes, so none depends on what it holds in memory. Most pause while the cluster is on hold.
  *
  *   name            reads              writes
- *   node-liveness   nodes, presence    nodes (phase)
+ *   node-liveness   nodes, presence    nodes (phase), the end of the hold after a replay
  *   volume-phase    nodes, volumes     volumes (replicas of offline nodes, condition Compliant)
  *   machine-state   nodes, VMs         VMs (phase, conditions), moves them off lost nodes
  *   failover        volumes, VMs       the same, for VMs without quorum
@@ -133,7 +133,7 @@ const CARRIED_KINDS: ReadonlySet<string> = new Set(
   TRACKED_KINDS.flatMap(({ dependsOn = [], table }) => [table, ...dependsOn]),
 )
 
-/** These only keep the status true. */
+/** These only keep the status true, or end the hold. */
 const RUN_ON_HOLD: ReadonlySet<string> = new Set(['convergence', 'node-liveness', 'readings'])
 
 type CreatePass = (parts: ControllerOptions) => (signal: AbortSignal) => Promise<void>

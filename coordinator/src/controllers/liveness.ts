@@ -1,6 +1,6 @@
-/** Controller that marks nodes Offline when their heartbeats stop. */
+/** Controller that marks nodes Offline when their heartbeats stop, and stops waiting for them. */
 import type { Clock } from '@keelson/shared/runtime'
-import { type Admission, type NodePresence, SETTINGS } from '../kinds/index.ts'
+import { type Admission, type NodePresence, planContinuation, SETTINGS } from '../kinds/index.ts'
 import type { Pipeline } from '../store/commit/index.ts'
 
 /** What the controller needs. */
@@ -16,6 +16,8 @@ export interface LivenessDeps {
   /** Time for nodes to reconnect after startup, or after losing their standby coordinator. */
   readonly startGraceMs: number
 }
+
+const ACTOR = 'controller/node-liveness'
 
 /** The interval between checks. */
 export const LIVENESS_PERIOD_MS = 1_000
@@ -73,7 +75,7 @@ export function createLivenessController(options: LivenessDeps): () => Promise<v
       if (seenAt(name) !== lastSeenAt) continue
 
       await pipeline.submit(
-        admission.plain('SetNodePhase', 'controller/node-liveness', {
+        admission.plain('SetNodePhase', ACTOR, {
           node: name,
           phase: 'Offline',
           reason: `no heartbeat for ${(silentMs / 1000).toFixed(1)} s`,
@@ -82,6 +84,10 @@ export function createLivenessController(options: LivenessDeps): () => Promise<v
 
       // Only a Hello brings a node back online, so even a merely slow session must send a new one.
       options.expel(name)
+    }
+
+    for (const step of planContinuation(pipeline.state)) {
+      await pipeline.submit(admission.plain('ContinueWithoutNodes', ACTOR, { step }))
     }
 
     lookedAt = clock.now()

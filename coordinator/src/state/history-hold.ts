@@ -13,6 +13,11 @@ export const doubtedNodes = createSelection(
   ({ ahead, awaitsReport }: NodeRecord) => awaitsReport === true || ahead !== undefined,
 )
 
+/** Whether the cluster waits for the node only until that is offline, and then does without it. */
+export function isAwaitedAfterReplay({ awaitsReport, missedRestore }: NodeRecord): boolean {
+  return awaitsReport === true && missedRestore === true
+}
+
 /** Prefix of a condition that only 0.5.0 set, on each replica after a restore. */
 export const UNCONFIRMED_REPLICA = 'UnconfirmedReplica.'
 

@@ -11,10 +11,10 @@ export interface AheadClaim {
 
 /** A node as it is stored. */
 export interface NodeRecord extends Node {
-  /** The state comes from a backup, and the node has yet to show that it is not ahead of it. */
+  /** The state was restored, and the node has yet to show that it is not ahead of it. */
   readonly awaitsReport?: true
   readonly ahead?: AheadClaim
-  /** It was off when the cluster continued from a restored state. */
+  /** The cluster has continued from a restored state without it, or will unless it reports. */
   readonly missedRestore?: true
   /** Its positions that the history lacks, and that an administrator has given up. */
   readonly givenUp?: readonly Position[]

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { loseStore } from '../recovery.ts'
 import { runScenario, type Scenario } from '../scenario.ts'
-import { ATTACH, expectNoWrites, postponeHealing, untilWritten } from './steps.ts'
+import { ATTACH, expectNoWrites, postponeHealing, statusOf, untilWritten } from './steps.ts'
 
 /** Returns once a coordinator serves the recovered state. */
 async function recover({ complete, until, world }: Scenario, lost: ReturnType<typeof loseStore>) {
@@ -150,22 +150,55 @@ it('waits for a missing keeper that has taken over three replicas while DRBD was
     await expectWaitAfterLosing(scenario, ['n3'])
   }))
 
-it('waits for a node without an archive whose grant only a missing keeper had', () =>
+/** Attaches "v" to the one node of six that keeps no archive, and returns that node. */
+async function attachOutsideKeepers(scenario: Scenario, peers: readonly string[]): Promise<string> {
+  const { createVolume, run, wait, world } = scenario
+  await postponeHealing(scenario)
+  await wait(20_000)
+
+  const writer = world.hosts.find(({ archive }) => !archive.read())!.name
+  await createVolume('v', { replicas: peers.length + 1, nodes: [...peers, writer] })
+  await run('AttachVolume', { ...ATTACH, node: writer })
+  await wait(5_000)
+  return writer
+}
+
+it.each([
+  ['only a missing keeper', ['n2']],
+  ['no keeper', []],
+])('waits for a node without an archive whose grant %s had', (_, reached: string[]) =>
   runScenario({ nodes: 6 }, async (scenario) => {
-    const { createVolume, faults, run, wait, world } = scenario
-    await postponeHealing(scenario)
-    await wait(20_000)
-    const writer = world.hosts.find(({ archive }) => !archive.read())!.name
-    await createVolume('v', { replicas: 2, nodes: ['n1', writer] })
-    await run('AttachVolume', { ...ATTACH, node: writer })
-    await wait(5_000)
+    const { faults, wait, world } = scenario
+    const writer = await attachOutsideKeepers(scenario, ['n1'])
 
     for (const { name } of world.hosts) {
-      if (name !== writer && name !== 'n2') faults.cutControl(name)
+      if (name !== writer && !reached.includes(name)) faults.cutControl(name)
     }
 
     faults.cutReplication(writer)
     await wait(20_000)
     await untilWritten(scenario)
-    await expectWaitAfterLosing(scenario, [writer, 'n2'])
-  }))
+    await expectWaitAfterLosing(scenario, [writer, ...reached])
+  }),
+)
+
+it.each([
+  ['with all nodes', [], 6_000],
+  ['without one of its peers', ['n2'], 20_000],
+])('continues %s once a writer without an archive has reported', (_, destroyed: string[], ms) =>
+  runScenario({ nodes: 6 }, async (scenario) => {
+    const { faults, run, wait } = scenario
+    await attachOutsideKeepers(scenario, ['n1', 'n2'])
+
+    const lost = loseStore(scenario)
+    for (const node of destroyed) faults.destroy(node)
+    await recover(scenario, lost)
+    await wait(ms)
+
+    await postponeHealing(scenario)
+    expect(statusOf(scenario).soleCopies).toBeUndefined()
+    await untilWritten(scenario)
+
+    for (const node of destroyed) await run('LoseNode', { node, acceptDataLoss: false })
+  }),
+)

@@ -6,7 +6,7 @@ import type { ArchiveKey } from '@keelson/shared/archive'
 import { KeelsonError } from '@keelson/shared/errors'
 import type { Position } from '@keelson/shared/model'
 import type { Clock, Rng } from '@keelson/shared/runtime'
-import { missingKeeperWrites } from '../../kinds/index.ts'
+import { missingKeeperWrites, volumesInDoubt } from '../../kinds/index.ts'
 import { findInHistory } from '../../state/index.ts'
 import { createAdmission, createPipeline } from '../commit/index.ts'
 import { openMemoryStore, type Store } from '../index.ts'
@@ -110,7 +110,8 @@ export async function replayArchives(options: ReplayOptions): Promise<Replay> {
 
   const store = openMemoryStore(disk)
   const unread = keepers.filter((keeper) => logs.every(({ node }) => node !== keeper))
-  const waitingVolumes = await recordMissingKeepers(store, history, unread, options)
+  const waitingVolumes = volumesInDoubt(state, unread)
+  await recordUnheardNodes(store, history, unread, options)
 
   const counts = {
     nodes: state.nodes.size,
@@ -200,30 +201,23 @@ function requireConfirmation(archives: readonly ArchiveSummary[], options: Repla
   )
 }
 
-/** Commits the precautions as a term of their own, and returns the volumes that they concern. */
-async function recordMissingKeepers(
+/** Commits the precautions, if there are any, as a term of their own. */
+async function recordUnheardNodes(
   store: Store,
   { log, state }: History,
-  nodes: readonly string[],
+  missing: readonly string[],
   { clock, rng }: ReplayOptions,
-): Promise<string[]> {
-  if (nodes.length === 0) return []
+): Promise<void> {
+  const { keepers } = log.last
+  if (missing.length === 0 && state.nodes.sortedIds().every((node) => keepers.includes(node))) {
+    return
+  }
 
   const stamp = createAdmission({ clock, rng }).stamp(ACTOR)
   const parts = { store, state, term: stamp.uid, checked: false, onFailure: () => undefined }
   const pipeline = createPipeline(parts)
 
-  const volumes: string[] = []
-  for (const writes of missingKeeperWrites(
-    state,
-    { missing: nodes, keepers: log.last.keepers },
-    stamp,
-  )) {
+  for (const writes of missingKeeperWrites(state, { keepers, missing }, stamp)) {
     await pipeline.append(writes)
-    volumes.push(...writes.filter(({ kind }) => kind === 'volume').map(({ id }) => id))
   }
-
-  // The others wait only until their own nodes have reported.
-  const concerned = new Set(nodes.flatMap((node) => [...state.nodeIndex.volumesOn(node)]))
-  return volumes.filter((name) => concerned.has(name))
 }

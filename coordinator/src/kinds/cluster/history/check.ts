@@ -5,6 +5,7 @@ import {
   createDraft,
   doubtedNodes,
   findInHistory,
+  isAwaitedAfterReplay,
   type NodeRecord,
   type StateView,
 } from '../../../state/index.ts'
@@ -46,9 +47,13 @@ export function showsRollback(state: StateView, hello: Hello, isSealed: boolean)
   if (!node || !isMember(state, node, hello)) return false
 
   // The cluster has knowingly continued without these.
-  if (node.missedRestore || node.status.phase === 'Pending') return false
+  if ((node.missedRestore && !node.awaitsReport) || node.status.phase === 'Pending') return false
 
-  const isKnown = doubtedNodes(state.nodes).some((one) => one.awaitsReport || one.ahead?.isProven)
+  // A replay keeps the tokens, because it expects to have lost nothing.
+  const isKnown = doubtedNodes(state.nodes).some(
+    (one) => (one.awaitsReport && !isAwaitedAfterReplay(one)) || one.ahead?.isProven,
+  )
+
   return !isKnown && findClaim(state, node, hello, isSealed)?.claim.isProven === true
 }
 

@@ -7,6 +7,7 @@ import type { Command } from '../../common/command.ts'
 const ALLOWED: ReadonlySet<Command['type']> = new Set<Command['type']>([
   'AcceptDifference',
   'CheckHistory',
+  'ContinueWithoutNodes',
   'CreateJoinToken',
   'CreateOidcSession',
   'CreateUserToken',

@@ -8,12 +8,14 @@ import { decideRepeatRevocation } from '../node/revocation.ts'
 import type { Revocation } from '../node/revocation-list.ts'
 import { type AcceptanceStep, decideAcceptDifference } from './accept.ts'
 import { decideCheckHistory } from './check.ts'
+import { type ContinuationStep, decideContinueWithoutNodes } from './continuation.ts'
 import { decideNoteRollback, type OldRecord } from './rollback.ts'
 import type { Survey } from './survey.ts'
 
 export { isClusterOnHold } from '../../../state/index.ts'
 export { planAcceptance } from './accept.ts'
 export { showsRollback } from './check.ts'
+export { planContinuation } from './continuation.ts'
 export { refuseWhileOnHold } from './gate.ts'
 export { restoredWithoutLog } from './restored.ts'
 export { planRollback } from './rollback.ts'
@@ -28,6 +30,7 @@ declare module '../../common/command.ts' {
     }
     readonly RepeatRevocation: { readonly revocation: Revocation }
     readonly NoteRollback: { readonly records: readonly OldRecord[]; readonly isLast: boolean }
+    readonly ContinueWithoutNodes: { readonly step: ContinuationStep }
     readonly AcceptDifference: { readonly survey: Survey; readonly step: AcceptanceStep }
   }
 }
@@ -37,6 +40,7 @@ export const history = defineKind({
     CheckHistory: decideCheckHistory,
     RepeatRevocation: decideRepeatRevocation,
     NoteRollback: decideNoteRollback,
+    ContinueWithoutNodes: decideContinueWithoutNodes,
     AcceptDifference: decideAcceptDifference,
   },
 })

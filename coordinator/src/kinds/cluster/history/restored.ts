@@ -26,5 +26,8 @@ export function withRetentionHeld<T extends object>(schedule: T): T {
 export function awaitingReport(node: NodeRecord): NodeRecord {
   // It may have come back since the backup.
   const { confirmedOff: _, ...status } = node.status
-  return { ...node, status, awaitsReport: true }
+
+  // With that mark, the hold would end by itself; see `isAwaitedAfterReplay`.
+  const { missedRestore: __, ...unmarked } = node
+  return { ...unmarked, status, awaitsReport: true }
 }

@@ -1,11 +1,12 @@
 /**
- * Prepares a recovered state for keepers whose archives were not read. The leader may have reached
- * only these nodes, and those that keep no log, in its last moments. It may have promoted them and
- * let them write alone. Any other node has had no order that its own log lacks.
+ * Prepares a recovered state for nodes whose orders no replayed log shows: the keepers whose
+ * archives were not read, and the nodes that keep none. The leader may have reached only these in
+ * its last moments. It may have promoted them and let them write alone.
  */
 import type { PossibleWriter, Replica, Volume } from '@keelson/shared/model'
 import {
   createDraft,
+  type Draft,
   dataReplicas,
   isProvableWithout,
   isReplicated,
@@ -26,31 +27,49 @@ export function* missingKeeperWrites(
   { keepers, missing }: Readonly<Record<'keepers' | 'missing', readonly string[]>>,
   stamp: Stamp,
 ): Generator<readonly Write[]> {
-  for (const node of missing) {
+  const hasReplica = (node: string): boolean =>
+    [...state.nodeIndex.volumesOn(node)].some((name) => isReplicated(state.volumes.get(name)!))
+
+  // Most of these are running, and marks for all would doubt nearly every volume. The cluster
+  // therefore holds until each has reported or is offline, and marks only for the latter.
+  const others = state.nodes.sortedIds().filter((one) => !keepers.includes(one) && hasReplica(one))
+  const hold = others.length > 0 && { awaitsReport: true as const }
+
+  for (const node of [...missing, ...others]) {
     const draft = createDraft(state, stamp)
 
     // If the node returns with orders that the log lacks, only those are in doubt.
-    draft.put('node', node, { ...draft.get('node', node)!, missedRestore: true })
+    draft.put('node', node, { ...draft.get('node', node)!, missedRestore: true, ...hold })
 
-    const message = 'the cluster state was recovered without the archive of this node'
-    draft.event('Warning', 'RecoveredWithoutNode', `node/${node}`, message)
+    if (missing.includes(node)) {
+      const message = 'the cluster state was recovered without the archive of this node'
+      draft.event('Warning', 'RecoveredWithoutNode', `node/${node}`, message)
+    }
+
     yield draft.decision({}).writes
   }
 
-  const unheard = state.nodes
-    .sortedIds()
-    .filter((one) => missing.includes(one) || !keepers.includes(one))
-
-  for (const name of new Set(unheard.flatMap((node) => [...state.nodeIndex.volumesOn(node)]))) {
-    const volume = state.volumes.get(name)!
-    const marked = withPossibleGrants(volume, unheard, stamp.now)
-    if (marked === volume) continue
-
+  for (const name of hold ? [] : volumesInDoubt(state, missing)) {
     const draft = createDraft(state, stamp)
-    putVolume(draft, marked)
-    touchNodes(draft, marked)
+    doubtVolume(draft, name, missing)
     yield draft.decision({}).writes
   }
+}
+
+/** The volumes to which these nodes may have written without a record. */
+export function volumesInDoubt(state: StateView, nodes: readonly string[]): string[] {
+  const names = new Set(nodes.flatMap((node) => [...state.nodeIndex.volumesOn(node)]))
+  return [...names].filter((name) => {
+    const volume = state.volumes.get(name)!
+    return withPossibleGrants(volume, nodes, 0) !== volume
+  })
+}
+
+/** Records the grants that these nodes may have had. */
+export function doubtVolume(draft: Draft, name: string, nodes: readonly string[]): void {
+  const marked = withPossibleGrants(draft.get('volume', name)!, nodes, draft.stamp.now)
+  putVolume(draft, marked)
+  touchNodes(draft, marked)
 }
 
 function withPossibleGrants(original: Volume, missing: readonly string[], now: number): Volume {
