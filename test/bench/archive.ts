@@ -57,10 +57,12 @@ async function measureOrders(note: Note): Promise<void> {
   await using plain = await startTimedCluster(false)
 
   const rounds: [number, number][] = []
-  const round = async (): Promise<[number, number]> => [
-    await archived.timeStart(),
-    await plain.timeStart(),
-  ]
+
+  // Neither always goes first.
+  async function round(): Promise<[number, number]> {
+    const early = rounds.length % 2 === 0 ? await plain.timeStart() : undefined
+    return [await archived.timeStart(), early ?? (await plain.timeStart())]
+  }
 
   for (let count = 0; count < WARM_UP_ROUNDS; count++) await round()
   for (const end = Date.now() + 12 * RUN_MS; Date.now() < end; ) rounds.push(await round())
@@ -144,6 +146,12 @@ async function startTimedCluster(keepsArchive: boolean) {
   const compute = { vcpus: 1, memoryBytes: 2n ** 30n }
   await api.virtualMachines.createVirtualMachine({ name, spec: { compute } })
   await untilPhase(RUNNING)
+
+  await until('the archive to be as intended', async () => {
+    const { status } = await api.cluster.getClusterStatus({})
+    const current = status?.archive?.keepers.filter(({ sizeBytes }) => sizeBytes > 0) ?? []
+    return current.length === (keepsArchive ? 3 : 0) || undefined
+  })
 
   async function timeStart(): Promise<number> {
     await api.virtualMachines.updateVirtualMachine({ name, runPolicy: RunPolicy.RUN_POLICY_HALTED })
