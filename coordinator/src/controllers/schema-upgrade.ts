@@ -6,7 +6,6 @@ import type { CoordinatorMember } from '@keelson/shared/model'
 import type { Clock } from '@keelson/shared/runtime'
 import type { Admission } from '../kinds/index.ts'
 import { type StoredSchemaVersions, storedSchemaVersions } from '../state/index.ts'
-import { nextArchiveSecret } from '../store/archive/index.ts'
 import type { Pipeline } from '../store/commit/index.ts'
 import { submitInBatches } from './isolation.ts'
 
@@ -19,6 +18,8 @@ export interface SchemaUpgradeDeps {
   readonly coordinators: () => Promise<readonly Pick<CoordinatorMember, 'recordForm'>[]>
   /** How long all coordinators must have supported a new schema version before it is written. */
   readonly formSettleMs: number
+  /** The archive's secret for the CA rotation that is in progress, if one is. */
+  readonly nextArchiveSecret?: () => string | undefined
 }
 
 const ACTOR = 'controller/record-forms'
@@ -34,7 +35,7 @@ export function createSchemaUpgradeController(
   let known = { form: 0, since: 0 }
 
   const set = async (next: StoredSchemaVersions) => {
-    const fields = { forms: next, archiveSecret: nextArchiveSecret(state) }
+    const fields = { forms: next, archiveSecret: deps.nextArchiveSecret?.() }
     await pipeline.submit(admission.plain('SetRecordForms', ACTOR, fields))
   }
 

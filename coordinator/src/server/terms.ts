@@ -29,6 +29,7 @@ import {
   type StateView,
   storedSchemaVersions,
 } from '../state/index.ts'
+import { nextArchiveSecret } from '../store/archive/index.ts'
 import {
   checkSchemaVersions,
   createAdmission,
@@ -321,6 +322,7 @@ async function startTerm(
         const { coordinators = [], registered = [] } = await store.status()
         return [...coordinators, ...registered]
       },
+      nextArchiveSecret: () => nextArchiveSecret(state),
       readings: options.readings,
       uploads: options.uploads,
       ask: options.ask,
