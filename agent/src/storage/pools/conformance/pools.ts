@@ -36,6 +36,20 @@ export function describePools(current: StorageTestContext): void {
         code: 'FAILED_PRECONDITION',
       })
     })
+    it('copies a volume of an adopted pool, and keeps the copy when that is deleted', async () => {
+      const { driver, h, pool } = current()
+      await driver.preparePool(pool)
+      await h.write(await driver.ensureVolume(pool, DATA), 4096, TEXT)
+
+      const adopted = { ...pool, clusterId: 'cluster-z', adopted: true, provisioned: true }
+      await driver.preparePool(adopted)
+      await driver.createSnapshot(adopted, SNAP)
+      const copy = await driver.ensureVolume(adopted, { ...OTHER, sourceSnapshotUid: SNAP.uid })
+
+      await driver.removeSnapshot(adopted, SNAP.uid)
+      await driver.removeVolume(adopted, DATA.uid)
+      expect(await h.read(copy, 4096, TEXT.length)).toBe(TEXT)
+    })
     it.each([
       ['uid', { uid: 'pool-z' }],
       ['cluster', { clusterId: 'cluster-z' }],

@@ -61,6 +61,15 @@ describe('the datasets of a pool', () => {
   const contents = classifyDatasets(pool, parseDatasets(`${LISTING}\n`))
   if (contents === undefined) throw new Error('no pool')
 
+  it('are the same for another cluster, but only once it has adopted the pool by its UID', () => {
+    const classify = (changes: Partial<PoolConfig>) =>
+      classifyDatasets({ ...pool, clusterId: 'new', ...changes }, parseDatasets(`${LISTING}\n`))
+
+    expect(classify({ adopted: true, name: 'renamed' })).toEqual(contents)
+    expect(() => classify({})).toThrow('of cluster cluster-a')
+    expect(() => classify({ adopted: true, uid: 'pool-z' })).toThrow('belongs to pool local')
+  })
+
   it('are classified as volumes, snapshots, trash or unmanaged by their names and ZFS user properties', () => {
     expect(contents.base).toMatchObject({ availableBytes: 900, usedBytes: 100 })
     expect(contents.volumes.map((volume) => volume.uid)).toEqual(['a', 'b'])
