@@ -42,8 +42,7 @@ export function withWarnings(client: Client, warn: (line: string) => void): Clie
 
 /** Commands on a volume or VM name their volumes themselves, and migrations their snapshots. */
 function unmentioned({ deletions, virtualMachine, volume, warnings }: DeletingResponse): string[] {
-  // The list of held deletions has the same field name.
-  if (!deletions || Array.isArray(deletions) || warnings) return []
+  if (!deletions || warnings) return []
 
   const volumes = volume || virtualMachine ? [] : deletions.volumes
   return [
