@@ -382,3 +382,31 @@ it('ends a migration whose next disk has a move that waits for the VM to leave',
     await until(() => state().runningOperations().length === 0)
     await expectRepaired(scenario)
   }))
+
+it('refuses moves that would leave a running VM no node with all of its disks', () =>
+  runScenario({ nodes: 5 }, async (scenario) => {
+    const { attempt, createVm, run, until } = scenario
+    const fromNode = await createVm('web', 2, [], TWO_DISKS)
+    await until(() => statusOf(scenario, 'web-data').phase === 'Ready')
+
+    const [peer = '', ...free] = nodesOf(scenario, 'web-root').filter((node) => node !== fromNode)
+    const [toNode = '', other = '', third = ''] = free
+    const move = (volume: string, from: string, to: string) => ({
+      volume,
+      fromNode: from,
+      toNode: to,
+      toPool: '',
+    })
+
+    await run('UpdateSettings', { values: { 'replication.heal': false } })
+    await run('MoveReplica', move('web-data', peer, third))
+    await until(() => !statusOf(scenario, 'web-data').move)
+    await run('MoveReplica', move('web-root', fromNode, toNode))
+
+    const refusal = await attempt('MoveReplica', move('web-data', fromNode, other))
+    expect(refusal?.message).toContain(`its disk "web-root" is moving to ${toNode}`)
+
+    await run('MoveReplica', move('web-data', fromNode, toNode))
+    await migrateVm(scenario, toNode)
+    await expectRepaired(scenario)
+  }))

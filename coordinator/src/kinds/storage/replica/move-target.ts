@@ -25,14 +25,16 @@ import {
   foreignVolumesIn,
   futureReplicaNodes,
   hasLocalAccess,
+  isLimitedToTwoNodes,
   type ListedForeignVolume,
+  replicaNodes,
   replicationProblem,
   replicationProfileOf,
   type StateView,
   volumeSectorBytes,
 } from '../../../state/index.ts'
 import type { CommandOf } from '../../common/command.ts'
-import { findNode } from '../../common/lookup.ts'
+import { findNode, isOnline } from '../../common/lookup.ts'
 import { notPlaceable } from '../../common/refuse.ts'
 import type { PoolLocation } from './allocation.ts'
 import { isEncryptedAtRest } from './encryption.ts'
@@ -154,6 +156,7 @@ function findPlace(
   const whyUnfit = (node: string) =>
     whyMayHoldUnrecordedCopy(state, volume, node) ??
     whyWriterStaysDiskless(state, volume, node) ??
+    (leaving && whyVmCouldNotLeave(state, volume, leaving, node)) ??
     needs?.problemOn(node)
 
   // `placeByDomainRules` checks DRBD compatibility itself, and so gets only `whyUnfit`.
@@ -249,6 +252,37 @@ function whyWriterStaysDiskless(
 
   const [lost] = lostDisks(volume)
   return lost && `${problem} stopped using ${lost}`
+}
+
+/**
+ * A move off a VM's node ends only when the VM has left, and a disk that is moving cannot follow it
+ * elsewhere. All such moves must therefore leave the VM one node that has each of their volumes.
+ */
+function whyVmCouldNotLeave(
+  state: StateView,
+  volume: Volume,
+  { node: fromNode }: Replica,
+  toNode: string,
+): string | undefined {
+  const tiesVm = (disk: Volume): boolean =>
+    isUsedOn(disk, fromNode) && (hasLocalAccess(state, disk) || isLimitedToTwoNodes(state, disk))
+  if (!isOnline(state, fromNode) || !tiesVm(volume)) return undefined
+
+  const ownNodes = [...replicaNodes(volume).filter((node) => node !== fromNode), toNode]
+  for (const vm of [...state.nodeIndex.vmsOf(volume.meta.name)].sort()) {
+    const moving = (state.virtualMachines.get(vm)?.status.disks ?? [])
+      .flatMap((disk) => state.volumes.get(disk.volume) ?? [])
+      .filter((disk) => disk.status.move?.fromNode === fromNode && disk.status.move.toNode !== '')
+      .filter(tiesVm)
+
+    const common = commonNodes(moving, futureReplicaNodes)
+    if (moving.length === 0 || common.some((node) => ownNodes.includes(node))) continue
+
+    const { meta, status } = moving[0]!
+    return `VM "${vm}" could not leave ${fromNode}, because its disk "${meta.name}" is moving to ${status.move!.toNode}`
+  }
+
+  return undefined
 }
 
 /**
