@@ -410,3 +410,26 @@ it('refuses moves that would leave a running VM no node with all of its disks', 
     await migrateVm(scenario, toNode)
     await expectRepaired(scenario)
   }))
+
+it('names the node with the data when it goes offline while a VM waits on an incomplete replica', () =>
+  runScenario({}, async (scenario) => {
+    const { createVm, faults, run, state, until, wait } = scenario
+    const home = await createVm('web', 2)
+    const [peer = '', toNode = ''] = nodesOf(scenario, 'web-root').filter((one) => one !== home)
+    await run('RemoveReplica', { volume: 'web-root', node: peer })
+    await until(() => statusOf(scenario, 'web-root').replicas.length === 1)
+
+    faults.cutReplication(toNode)
+    await run('MoveReplica', { volume: 'web-root', fromNode: home, toNode, toPool: '' })
+    await run('MoveVirtualMachine', { name: 'web', toNode })
+
+    // The end of its guest assigns the VM to the target.
+    faults.powerOff(home)()
+    await until(() => state().virtualMachines.get('web')!.status.node === toNode)
+    await wait(1_000)
+    faults.powerOff(home)
+    await wait(12_000)
+
+    const { conditions } = state().virtualMachines.get('web')!.status
+    expect(conditions.find(({ type }) => type === 'Ready')?.message).toContain(`bring ${home} back`)
+  }))

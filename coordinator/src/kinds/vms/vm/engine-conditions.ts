@@ -14,13 +14,7 @@ import { whyNoneCurrent } from '../../storage/replica/proof.ts'
 import { findReplica } from '../../storage/replica/status.ts'
 import { whyNotWritable } from '../../storage/replica/write-waits.ts'
 import { failoverDelayMs } from './failover-delay.ts'
-import {
-  hasStaleQuorumCondition,
-  NO_QUORUM,
-  showsNoQuorum,
-  volumesWithoutQuorum,
-  whyWaitsForQuorum,
-} from './lost-quorum.ts'
+import { NO_QUORUM, volumesWithoutQuorum, whyWaitsForQuorum } from './lost-quorum.ts'
 import { whyNotLiveMigratable } from './migratability.ts'
 import { asStoppingOnOfflineNode, awaitsStop, whyTiedToNode } from './pending-stop.ts'
 import { whyNoQuorumFailover } from './quorum-failover.ts'
@@ -167,15 +161,15 @@ function diskUnavailableCondition(
 
 /** Whether a disk's outage, or its cause, has changed since the VM's conditions were derived. */
 export function hasStaleDiskCondition(state: StateView, name: string): boolean {
-  if (hasStaleQuorumCondition(state, name)) return true
-
   const vm = state.virtualMachines.get(name)
+  if (!vm) return false
 
-  // NoQuorum takes precedence in the Ready condition, so an unavailable disk would not be shown.
-  if (!vm || showsNoQuorum(vm)) return false
+  const due = noQuorumCondition(state, vm) ?? diskUnavailableCondition(state, vm, vm.status.phase)
+  const shown = vm.status.conditions.find(
+    ({ reason }) => reason === NO_QUORUM || reason === DISK_UNAVAILABLE,
+  )
 
-  const shown = vm.status.conditions.find(({ reason }) => reason === DISK_UNAVAILABLE)
-  return shown?.message !== diskUnavailableCondition(state, vm, vm.status.phase)?.message
+  return shown?.message !== due?.message
 }
 
 /**

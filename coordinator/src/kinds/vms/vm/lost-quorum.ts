@@ -14,6 +14,7 @@ import { replicasWithAllWrites } from '../../storage/replica/current-replicas.ts
 import { whyNoneCurrent } from '../../storage/replica/proof.ts'
 import { findSoleCopy } from '../../storage/replica/sole-copies.ts'
 import { whyNotWritable } from '../../storage/replica/write-waits.ts'
+import { remedyForNoData } from '../../storage/volume/attach-checks.ts'
 import { LIBVIRT } from './libvirt.ts'
 import { runsOnAssignedNode } from './phase.ts'
 
@@ -35,15 +36,6 @@ export function showsNoQuorum({ status }: VirtualMachine): boolean {
   return status.conditions.some(({ reason, type }) => type === 'Ready' && reason === NO_QUORUM)
 }
 
-/** Whether the VM has lost or regained quorum since its conditions were derived. */
-export function hasStaleQuorumCondition(state: StateView, name: string): boolean {
-  const vm = state.virtualMachines.get(name)
-  if (!vm) return false
-
-  const isLost = volumesWithoutQuorum(state, vm).length > 0
-  return isLost !== showsNoQuorum(vm)
-}
-
 /** Whether the VM has lost quorum on an online node, and a restart elsewhere would help. */
 export function canRestartOnQuorateNode(state: StateView, vm: VirtualMachine): boolean {
   return volumesWithoutQuorum(state, vm).length > 0 && !whyWaitsForQuorum(state, vm)
@@ -62,9 +54,10 @@ export function whyWaitsForQuorum(state: StateView, vm: VirtualMachine): string 
     // The guest continues here once quorum returns, or its node is granted the sole copy.
     if (!hasBetterReplica(state, volume, vm.status.node)) {
       const obstacle = whyNotWritable(state, volume) ?? whyNoneCurrent(state, volume)
-      return obstacle
-        ? `${obstacle.problem}; ${obstacle.remedy}`
-        : `no other replica is known to have every write; reconnect ${vm.status.node} to its peers`
+      if (obstacle) return `${obstacle.problem}; ${obstacle.remedy}`
+
+      const [remedy = `reconnect ${vm.status.node} to its peers`] = remedyForNoData(state, volume)
+      return `no other replica is known to have every write; ${remedy}`
     }
 
     if (status.migration || findConflict(state, `volume/${meta.name}`, 'detach')) {
