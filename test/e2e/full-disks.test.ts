@@ -1,6 +1,6 @@
 /** Real agents, coordinators and etcd whose data is on a file system that fills up. */
-import { execFileSync } from 'node:child_process'
-import { mkdirSync, rmSync, statfsSync } from 'node:fs'
+import { execFileSync, spawnSync } from 'node:child_process'
+import { existsSync, mkdirSync, rmSync, statfsSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Finding } from '@keelson/shared/model'
 import { freePort } from '@keelson/shared/testing'
@@ -24,14 +24,24 @@ beforeEach(async () => {
 })
 afterEach(() => cleanup.disposeAsync())
 
-function leaveFree(bytes: number, name = 'fill'): void {
+function leaveFree(bytes: number): void {
   const { bavail, bsize } = statfsSync(disk)
-  execFileSync('fallocate', ['--length', String(bavail * bsize - bytes), join(disk, name)])
+  execFileSync('fallocate', ['--length', String(bavail * bsize - bytes), join(disk, 'most')])
+}
+
+/** Writes until the disk refuses, because the programs on it change the free space meanwhile. */
+function fill(): void {
+  const append = ['if=/dev/zero', `of=${disk}/fill`, 'bs=1M', 'oflag=append', 'conv=notrunc']
+  const { stderr } = spawnSync('dd', append, { encoding: 'utf8', env: { LC_ALL: 'C' } })
+  expect(stderr).toContain('No space left on device')
 }
 
 /** Waits until the findings with a reason of this form are exactly the expected one, or none. */
 async function untilFinding(cluster: Cluster, form: RegExp, expected?: string, effect = /^/) {
   const [finding] = await until(expected ?? 'no finding', async () => {
+    // A program that was replacing a file has freed the old one since.
+    if (existsSync(join(disk, 'fill'))) fill()
+
     const status = await cluster.keelson('cluster', 'status', '-o', 'json')
     if (status.stdout === '') return undefined
 
@@ -58,11 +68,11 @@ it("reports a node's disk as it fills, and places nothing there until it has spa
   await createPool('a')
   await until('the pool', async () => /Ready/.test((await run('pool list')).stdout) || undefined)
 
-  leaveFree(10 * MIB, 'most')
+  leaveFree(10 * MIB)
   await untilDisk('SystemDiskLow', /agent has less than 25 MiB free/)
   expect(await run('volume create v --size 1MiB --dry-run')).toMatchObject({ code: 0 })
 
-  leaveFree(0)
+  fill()
   await createPool('b')
   const agentError = /cannot write \S+ledger.json: ENOSPC: no space left on device;/
   expect(await untilDisk('SystemDiskFull', agentError)).toMatchObject({
@@ -91,7 +101,7 @@ it('reports the disk of the embedded store, also after a restart on it', async (
   await cluster.untilServing()
   await untilFinding(cluster, /^StoreDisk/, 'StoreDiskLow')
 
-  leaveFree(0)
+  fill()
   const effect = /coordinator\/store has 0 B free; changes and failovers are refused/
   await untilFinding(cluster, /^StoreDisk/, 'StoreDiskFull', effect)
 
@@ -104,7 +114,7 @@ it('reports the disk of the embedded store, also after a restart on it', async (
 })
 
 it('names the path if a first start finds the disk full', async () => {
-  leaveFree(0)
+  fill()
 
   const flags = [`--data=${disk}/coordinator`, `--listen=127.0.0.1:${await freePort()}`]
   expect(await execute('keelson-coordinator', ['run', ...flags], {})).toMatchObject({
@@ -121,10 +131,10 @@ it('reports the disk of an etcd member, and names it once no coordinator can lea
   cluster.startAgent('n1', `--data=${disk}/agent`)
   await cluster.untilOnline(1)
 
-  leaveFree(MIB, 'most')
+  leaveFree(MIB)
   await untilFinding(cluster, /^StoreMemberDisk/, 'StoreMemberDiskFull')
 
-  leaveFree(0)
+  fill()
   const refusal = await until('a refusal', async () => {
     const label = `l${Date.now()}=${'x'.repeat(60)}`
     const { stderr } = await cluster.keelson('node', 'label', 'n1', label, '--timeout=3s')
