@@ -10,6 +10,8 @@ const DRBD_9 = [
   'diskless-resync',
   'failed-disks',
   'failover',
+  'generations',
+
   'interrupted-moves',
   'kubevirt',
   'platform-power-cut',

@@ -9,14 +9,7 @@ import type { Lab } from '../index.ts'
 import { readSum, write } from './data.ts'
 import { createJournal } from './journal.ts'
 import { isolate, rejoin } from './partitions.ts'
-import {
-  diskfulNodes,
-  hasNoDifferences,
-  isEqual,
-  isFullyConnected,
-  isRedundant,
-  writesAlone,
-} from './replicas.ts'
+import { diskfulNodes, hasNoDifferences, isEqual, isRedundant, writesAlone } from './replicas.ts'
 import { type StorageCluster, startStorageCluster } from './storage-cluster.ts'
 
 let storage: StorageCluster
@@ -74,69 +67,6 @@ describe('three replicas', () => {
     lab.heal('n1', 'n3')
     await writing
     await cluster.untilVolume('data', isEqual)
-  })
-
-  const block = 'dd if=/dev/urandom of=/run/keelson/volumes/gap bs=4k count=1 oflag=direct'
-
-  /** DRBD finds the loss in the ping before a new data generation, and drops that generation. */
-  async function loseBothPeersAtFirstWrite(meanwhile: (writing: Promise<string>) => unknown) {
-    lab.cut('n1', 'n2')
-    lab.cut('n1', 'n3')
-    const writing = host('n1').ok(block)
-    await host('n1').waitFor('drbdsetup show gap | grep -qE "quorum\\s+3;"')
-
-    lab.heal('n1', 'n2')
-    await meanwhile(writing)
-    await writing
-    await host('n1').ok(`${block} seek=1`)
-
-    lab.heal('n1', 'n3')
-    await cluster.untilVolume('gap', isRedundant)
-    await storage.expectEqualBytes('gap')
-    await keelson('volume detach gap')
-  }
-
-  it('resync the second peer to return, if both were lost at the first write', async () => {
-    await keelson('volume create gap --size 16MiB --replicas 3 --pool fast')
-    await cluster.untilVolume('gap', isEqual)
-    await keelson('volume attach gap --node n1')
-    await loseBothPeersAtFirstWrite((writing) => writing)
-  })
-
-  it('do so as well if the agent of the writer is down', async () => {
-    await keelson('volume attach gap --node n1')
-    await cluster.stopAgent('n1', 'KILL')
-
-    await loseBothPeersAtFirstWrite(async (writing) => {
-      await host('n1').waitFor('drbdsetup status gap | grep -q peer-disk:UpToDate')
-      expect(await Promise.race([writing, delay(3_000, 'frozen')])).toBe('frozen')
-      await cluster.startAgent('n1')
-    })
-  })
-
-  it('resync a peer in full if DRBD has forgotten which writes it lacks', async () => {
-    await keelson('volume attach gap --node n1')
-    await cluster.stopAgent('n1', 'KILL')
-    lab.cut('n1', 'n2')
-    lab.cut('n1', 'n3')
-    const writing = host('n1').ok(block)
-    await host('n1').waitFor('drbdsetup show gap | grep -qE "quorum\\s+3;"')
-
-    // Without the hold, the writer resumes in the generation that n3 has too.
-    lab.heal('n1', 'n2')
-    await host('n1').waitFor('drbdsetup status gap | grep -q peer-disk:UpToDate')
-    await host('n1').ok('drbdsetup resource-options gap --quorum=2 --quorum-minimum-redundancy=2')
-    await writing
-    await host('n1').ok(`${block} seek=1`)
-
-    await cluster.startAgent('n1')
-    await cluster.untilVolume('gap', (volume) => !isFullyConnected(volume, 'n1'))
-    lab.heal('n1', 'n3')
-
-    await cluster.untilVolume('gap', isRedundant)
-    await storage.expectEqualBytes('gap')
-    await keelson('volume detach gap')
-    await keelson('volume delete gap')
   })
 
   it('serve all data on another node after the primary loses power', async () => {

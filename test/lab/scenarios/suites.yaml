@@ -18,7 +18,9 @@
     [
       quorum,
       failover,
-      failed-disks,
+            failed-disks,
+      generations,
+
       replica-safety,
       interrupted-moves,
       random-faults,

@@ -42,7 +42,20 @@ describe('DRBD configuration files', () => {
     const { stdout } = await runner.run({ file: 'drbdadm', args, timeoutMs: 300_000 })
     expect(stdout.trim()).toBe('data')
     await files.remove('data')
-    expect(await readdir(directory)).toEqual([])
+    expect(await readdir(directory)).toEqual(['disconnected.sh'])
+  })
+
+  it('name a handler for three replicas that drbdadm accepts and the shell can parse', async () => {
+    const files = open()
+    const { handlerScript } = files
+    const context = { profile, hostName: hostname(), twoPrimaries: false, handlerScript }
+    const peers = [peerFixture(1), { ...peerFixture(2), role: 'Diskful' } as const]
+    const text = renderResource(configFixture(2, {}, { peers }), context)
+    expect(text).toContain(`disconnected "sh '${handlerScript}' 3";`)
+
+    await files.check('data', text)
+    await files.write('data', text)
+    await runner.run({ file: 'sh', args: ['-n', handlerScript], timeoutMs: 300_000 })
   })
 
   it('can be batched into one file that includes only the named resources', async () => {

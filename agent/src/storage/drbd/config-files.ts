@@ -8,6 +8,7 @@ import { join } from 'node:path'
 import { KeelsonError } from '@keelson/shared/errors'
 import { writeFileDurably } from '@keelson/shared/exec'
 import { ifExists } from '../pools/index.ts'
+import { DISCONNECTED_SCRIPT } from './disconnected-handler.ts'
 import type { DrbdTools } from './tools.ts'
 
 /** The configuration of a batch of resources. It cannot collide: volume names have no dots. */
@@ -15,6 +16,10 @@ export const BATCH_FILE = 'several.at.once.conf'
 
 /** Configuration files of this node's resources. */
 export interface ConfigFiles {
+  /** The path of the script that DRBD runs when a connection ends. */
+  readonly handlerScript: string
+  writeHandlerScript(): Promise<void>
+
   /** The path to pass to `drbdadm -c` for one resource. */
   pathOf(name: string): string
   /** Writes one file that includes all of these resources, and returns its path. */
@@ -41,8 +46,14 @@ export function createConfigFiles(directory: string, tools: DrbdTools): ConfigFi
       '',
     ].join('\n')
 
+  const handlerScript = join(directory, 'disconnected.sh')
+  const writeHandlerScript = () => writeIfChanged(handlerScript, DISCONNECTED_SCRIPT, 0o600)
+
   return {
+    handlerScript,
+    writeHandlerScript,
     pathOf,
+
     async writeBatch(names) {
       const path = join(directory, BATCH_FILE)
       await writeFile(path, renderWrapper(...names), { mode: 0o600 })
@@ -68,6 +79,8 @@ export function createConfigFiles(directory: string, tools: DrbdTools): ConfigFi
       }
     },
     async write(name, text) {
+      await writeHandlerScript()
+
       // The wrapper goes first, so that it exists whenever `read` finds the resource file.
       await writeFileDurably(pathOf(name), renderWrapper(name))
       await writeFileDurably(resourcePathOf(name), text)
@@ -88,10 +101,15 @@ export async function writeHostInclude(
 ): Promise<string | undefined> {
   const text = `# Written by the agent of Keelson.\ninclude "${directory}/*.res";\n`
   try {
-    const currentText = await ifExists(readFile(path, 'utf8'))
-    if (currentText !== text) await writeFileDurably(path, text, { mode: 0o644 })
+    await writeIfChanged(path, text, 0o644)
+
     return undefined
   } catch (error) {
     return `${path} cannot be written, so drbdadm does not show the volumes: ${String(error)}`
   }
+}
+
+async function writeIfChanged(path: string, text: string, mode: number): Promise<void> {
+  const currentText = await ifExists(readFile(path, 'utf8'))
+  if (currentText !== text) await writeFileDurably(path, text, { mode })
 }

@@ -135,7 +135,7 @@ export function renderDesiredConfig(context: DrbdContext, config: ResourceConfig
   const linkSpeedMbps = context.linkSpeeds.get(config.replication.address)
   const inputs = [
     { ...config, sizeBytes },
-    { profile, hostName, twoPrimaries, linkSpeedMbps },
+    { profile, hostName, twoPrimaries, linkSpeedMbps, handlerScript: context.files.handlerScript },
   ] as const
 
   // A cache entry's `of` holds the inputs that it was rendered from.

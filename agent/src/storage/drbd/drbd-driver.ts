@@ -97,6 +97,9 @@ export async function createDrbdDriver(options: DrbdDriverOptions): Promise<Repl
     await repairConfigLinks(files, record).catch((error) => warn(errorChain(error)))
   }
 
+  // An upgrade can change the script without changing any resource.
+  await files.writeHandlerScript().catch((error) => warn(errorChain(error)))
+
   // Let the host's own drbdadm find the agent's resource files.
   const includeProblem = hostInclude && (await writeHostInclude(hostInclude, stateDirectory))
   if (includeProblem) warn(includeProblem)

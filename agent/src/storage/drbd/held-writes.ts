@@ -19,34 +19,17 @@ export function quorumSettingNow(input: RoleInput): QuorumSetting {
     : quorumSettingOf(input.config.replication, input.profile)
 }
 
-/**
- * DRBD's `disconnected` handler, which holds the writes even if the agent is down or slow. The lost
- * peer cannot reconnect before it has run. Undefined if the writer needs all of its peers anyway.
- */
-export function holdWritesHandler(config: ResourceConfig): string | undefined {
-  if (!needsHandler(config)) return undefined
-
-  const count = dataReplicaCount(config)
-  const flags = `--quorum=${count} --quorum-minimum-redundancy=${count}`
-
-  // A deliberate disconnect is the agent's, and holds a lock that the last command needs.
-  return [
-    '[ $DRBD_CSTATE = Disconnecting ]',
-    "! drbdsetup status $DRBD_RESOURCE | grep -qz 'role:Primary.*quorum:no'",
-    `timeout 2 drbdsetup resource-options $DRBD_RESOURCE ${flags}`,
-  ].join(' || ')
-}
-
-/** Whether the kernel requires more disks than `setting`, as it does after the handler has run. */
+/** Whether the kernel requires more disks than `setting`, as after `disconnected-handler.ts`. */
 export function hasStrayQuorumSetting(
   { config, kernel }: RoleInput,
   setting: QuorumSetting,
 ): boolean {
   if (kernel?.device?.quorum !== false || setting === 'majority') return false
-  return needsHandler(config) && hasEnoughDisks(kernel, setting)
+  return mayWriteWithoutPeer(config) && hasEnoughDisks(kernel, setting)
 }
 
-function needsHandler(config: ResourceConfig): boolean {
+/** Whether a writer on this node could have quorum while one of its replicas is absent. */
+export function mayWriteWithoutPeer(config: ResourceConfig): boolean {
   return config.disk !== undefined && dataReplicaCount(config) > 2
 }
 
@@ -79,6 +62,7 @@ function holdsWrites(input: RoleInput): boolean {
   return mayResumeWithoutPeer(input) && !input.record?.isGenerationRequested
 }
 
-function dataReplicaCount(config: ResourceConfig): number {
+/** The replicas with a disk, counting this node's. */
+export function dataReplicaCount(config: ResourceConfig): number {
   return 1 + config.replication.peers.filter(({ role }) => role === 'Diskful').length
 }

@@ -7,7 +7,7 @@
  */
 import { isRefusedPeer } from '@keelson/shared/model'
 import type { ResourceConfig } from './driver.ts'
-import type { KernelPeer, KernelResource } from './kernel/index.ts'
+import { activePeersOf, type KernelPeer, type KernelResource } from './kernel/index.ts'
 
 /** A writer and two targets. With fewer peers, one of the targets is the writer itself. */
 const PEERS_FOR_TWO_TARGETS = 3
@@ -19,7 +19,7 @@ export function peersToPauseOrResume(
   action: 'pause' | 'resume',
 ): readonly KernelPeer[] {
   // Includes peers that are still connecting, so that no resync starts once they connect.
-  const peers = kernel?.peers.filter(({ connection }) => connection !== 'StandAlone') ?? []
+  const peers = activePeersOf(kernel)
   const wanted = config.replication.syncPaused ? peers : waitingTargets(config, kernel, peers)
   if (action === 'resume') return peers.filter((peer) => isPaused(peer) && !wanted.includes(peer))
 

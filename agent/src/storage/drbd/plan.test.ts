@@ -92,6 +92,7 @@ describe('the DRBD step planner', () => {
     // Roles.
     [HEALTHY, { primary: true }, 'promote'],
     ['Primary UpToDate; Connected Established Secondary UpToDate', {}, 'demote'],
+    ['Primary UpToDate; Connected Established Secondary Outdated', {}, 'resend'],
     ['Primary UpToDate; Connected Established Secondary UpToDate', { primary: true }, undefined],
     ['Secondary UpToDate; Connected Established Primary UpToDate', { primary: true }, undefined],
     ['Secondary UpToDate; Connecting', { primary: true }, 'promote'],

@@ -12,6 +12,7 @@ import {
   quorumSettingNow,
 } from './held-writes.ts'
 import {
+  activePeersOf,
   canClearOutOfSyncBlocks,
   findDisputedPeer,
   type KernelPeer,
@@ -119,6 +120,7 @@ export function planResourceStep(input: ResourcePlanInput): PendingResourceStep 
     planSetup(input) ??
     planRecordUpdate(input) ??
     planHandshake(input) ??
+    planResend(input) ??
     planConnectBeforeDemotion(input) ??
     planDemotion(input) ??
     planConnections(input) ??
@@ -128,7 +130,6 @@ export function planResourceStep(input: ResourcePlanInput): PendingResourceStep 
     planLastReplica(input) ??
     planResize(input) ??
     planPromotion(input) ??
-    planResend(input) ??
     planResyncPause(input) ??
     planVerify(input)
   )
@@ -564,16 +565,12 @@ function planPromotion(input: ResourcePlanInput): PendingResourceStep | undefine
   return { step: 'promote', text: 'is not primary' }
 }
 
+/** Precedes a demotion, after which DRBD would make an Outdated peer UpToDate without a resync. */
 function planResend({ record, kernel, isDue }: ResourcePlanInput): PendingResourceStep | undefined {
   const resend = findResend(record, kernel)
   if (resend === undefined || !isDue('resend')) return undefined
 
   return { step: 'resend', text: `has writes that ${resend.peer.name} may lack` }
-}
-
-/** The peers that are connected, or to which DRBD is trying to connect. */
-function activePeersOf(kernel: KernelResource | undefined): readonly KernelPeer[] {
-  return kernel?.peers.filter((peer) => peer.connection !== 'StandAlone') ?? []
 }
 
 /** Pauses come first, so that a source never has two targets at a time. */

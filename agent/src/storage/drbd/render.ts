@@ -7,8 +7,9 @@ import { createHash } from 'node:crypto'
 import { type DesiredPeer, isRefusedPeer } from '@keelson/shared/model'
 import { QUORUM_PING_SECONDS } from '@keelson/shared/node-items'
 import { pairSecret } from '@keelson/shared/pki'
+import { disconnectedHandler } from './disconnected-handler.ts'
 import type { ResourceConfig } from './driver.ts'
-import { holdWritesHandler } from './held-writes.ts'
+
 import { groupOptionsBySection, OPTION_SECTIONS, type OptionSection } from './options.ts'
 import { QUORUM_OFF, type QuorumSetting, quorumOptions, quorumSettingOf } from './quorum-setting.ts'
 import { resyncOptions } from './resync-rate.ts'
@@ -23,6 +24,8 @@ export interface RenderContext {
   readonly twoPrimaries: boolean
   /** Speed of the link that has the replication address, if it reports one. */
   readonly linkSpeedMbps?: number | undefined
+  /** The path of `DISCONNECTED_SCRIPT`. Without it, the resource has no such handler. */
+  readonly handlerScript?: string
 }
 
 /** The disk paths of peers are irrelevant here, and must not cause changes. */
@@ -45,6 +48,7 @@ export function renderResource(config: ResourceConfig, context: RenderContext): 
   const sections = optionsOf(config, context)
   const peers = sortedPeers(config)
   const isDrbd9 = context.profile.kind === 'Full'
+  const { handlerScript } = context
 
   // The DRBD 8.4 tools reject a resource without a second node, so add an unreachable dummy.
   const renderedPeers = isDrbd9 || peers.length > 0 ? peers : [PLACEHOLDER_PEER]
@@ -58,7 +62,7 @@ export function renderResource(config: ResourceConfig, context: RenderContext): 
     `resource ${quote(config.name)} {`,
     ...OPTION_SECTIONS.flatMap((section) => renderSection(section, sections[section])),
     ...(isDrbd9
-      ? renderHandler('disconnected', holdWritesHandler(config))
+      ? renderHandler('disconnected', handlerScript && disconnectedHandler(config, handlerScript))
       : renderHandler('fence-peer', KEEP_IO_FROZEN)),
     ...renderHost(context, localSection(config, context)),
     ...renderedPeers.flatMap((peer) => renderHost(context, peerSection(peer, context))),

@@ -188,7 +188,20 @@ it.each<[string, string, string[]]>([
     'a partial resync follows',
     [DISCONNECTED, RETURNS_MARKED, DISCONNECTED, ...RESYNC],
   ],
+  [
+    'nothing',
+    'it has since resynced this node',
+    [
+      DISCONNECTED,
+      RETURNS_MARKED,
+      'resource role:Secondary',
+      TARGET_PROMOTED,
+      'device disk:Inconsistent',
+      'device disk:UpToDate',
+    ],
+  ],
   ['nothing', 'it returns without marks', RECONNECT],
+
   ['nothing', 'it returns for a resync', [DISCONNECTED, ...RESYNC, CLEAN_POLL]],
   ['nothing', 'the writer is frozen', ['resource suspended:quorum', LEFT_OUTDATED]],
   [

@@ -35,7 +35,7 @@ interface ResourceFacts {
  */
 export function checkAfterEvent(peerDevice: Fields, resource: ResourceFacts): Fields {
   // This node is being overwritten by a resync itself, so it no longer has writes to pass on.
-  if (resource.disk === 'Inconsistent') return PASSED
+  if (resource.disk === 'Inconsistent') return { ...PASSED, 'dropped-marks': '' }
 
   if (peerDevice.replication === 'Off') return { 'resync-check': '', 'cut-off': '' }
 

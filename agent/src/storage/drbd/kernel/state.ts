@@ -193,6 +193,11 @@ function applyStateEvent(resources: Map<string, Objects>, event: StateEvent): vo
   resources.set(resource, objects)
 }
 
+/** The peers that are connected, or to which DRBD is trying to connect. */
+export function activePeersOf(kernel: KernelResource | undefined): readonly KernelPeer[] {
+  return kernel?.peers.filter((peer) => peer.connection !== 'StandAlone') ?? []
+}
+
 /** Only DRBD 9 gives its connections names of their own. */
 function isFromDrbd9(fields: Fields): boolean {
   return (fields['conn-name'] ?? ONLY_PEER) !== ONLY_PEER
