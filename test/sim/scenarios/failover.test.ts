@@ -8,6 +8,7 @@ import {
   kernelOf,
   migrateVm,
   postponeHealing,
+  statusOf,
 } from './steps.ts'
 
 function withVm(
@@ -226,4 +227,30 @@ it('needs no fencing of a node on which the only replica was never promoted', ()
 
     await until(() => isWriting('web'))
     expect(guestsOf('web')).not.toContain(node)
+  }))
+
+it('needs no fencing of a node that has lost its replica, and could not attach the volume', () =>
+  runScenario({}, async (scenario) => {
+    const { createVm, faults, isWriting, run, state, until, wait } = scenario
+    const setDelay = (delayMs: number) =>
+      run('UpdateSettings', { values: { 'vm.failover-after': delayMs } })
+
+    // Healing replaces the replica before the VM is due to fail over.
+    await setDelay(90_000)
+    const home = await createVm('web', 2)
+    const boot = faults.powerOff(home)
+    await until(() =>
+      statusOf(scenario, 'web-root').replicas.some(({ phase }) => phase === 'Deleting'),
+    )
+    boot()
+    await wait(5_000)
+
+    const { node } = statusOf(scenario, 'web-root').replicas[0]!
+    await run('RemoveReplica', { volume: 'web-root', node })
+    await wait(2_000)
+    expect(state().virtualMachines.get('web')!.status).toMatchObject({ node: home })
+
+    await setDelay(30_000)
+    faults.isolate(home)
+    await until(() => isWriting('web'))
   }))

@@ -47,13 +47,13 @@ export function whyNoQuorumFailover(state: StateView, vm: VirtualMachine): strin
   return unprotected && describeUnprotected(state, unprotected, node)
 }
 
-/** A guest that still waits for its disk's promotion cannot run, as long as none is ordered. */
+/** A guest that waits for its disk's attach or promotion cannot run, as long as none is ordered. */
 function cannotStart(state: StateView, { status }: VirtualMachine, volume: Volume): boolean {
   const { engine, node } = status
   return (
     engine?.phase === 'Starting' &&
     engine.node === node &&
-    findWriter(volume, node)?.stage === 'Waiting' &&
+    (findWriter(volume, node)?.stage ?? 'Waiting') === 'Waiting' &&
     isNodeLost(state, volume, node) &&
     replicasWithAllWrites(state, volume).length > 0
   )
