@@ -7,6 +7,7 @@ import {
   expectRepaired,
   kernelOf,
   migrateVm,
+  nodesOf,
   postponeHealing,
   statusOf,
 } from './steps.ts'
@@ -253,4 +254,32 @@ it('needs no fencing of a node that has lost its replica, and could not attach t
     await setDelay(30_000)
     faults.isolate(home)
     await until(() => isWriting('web'))
+  }))
+
+it('promises no failover to a VM whose rescue disk is only on the offline node', () =>
+  runScenario({}, async (scenario) => {
+    const { createVm, faults, isWriting, run, state, until, wait } = scenario
+    const home = await createVm('web', 3)
+    const status = () => state().virtualMachines.get('web')!.status
+    const spec = { url: 'https://images.invalid/os', sha256: 'a'.repeat(64), sha512: '' }
+    await run('CreateImage', { name: 'os', labels: {}, spec })
+    await wait(3_000)
+
+    // Without other nodes to place it on, the rescue disk gets one replica.
+    const cuts = nodesOf(scenario, 'web-root')
+      .filter((node) => node !== home)
+      .map(faults.cutControl)
+
+    await wait(10_000)
+    await run('RescueVirtualMachine', { name: 'web', image: 'os', sshKeys: [] })
+    for (const repair of cuts) repair()
+    await until(
+      () => status().rescue && state().runningOperations().length === 0 && isWriting('web'),
+    )
+
+    faults.powerOff(home)
+    await wait(40_000)
+    expect(status().conditions.find(({ type }) => type === 'Ready')?.message).toContain(
+      `every write to volume web-rescue; bring ${home} back`,
+    )
   }))

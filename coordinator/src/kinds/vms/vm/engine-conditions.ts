@@ -83,7 +83,7 @@ function nodeOfflineCondition(state: StateView, vm: VirtualMachine): DerivedCond
   return { type: 'Ready', status: 'Unknown', reason: 'NodeOffline', message }
 }
 
-/** Continues the message "NODE is offline" for a fenced node that has the VM's newest data. */
+/** Continues the message "NODE is offline" if only that node has the newest data of a disk. */
 function dataOutlook(state: StateView, { status }: VirtualMachine): string {
   const { node } = status
   const volume = status.disks
@@ -105,6 +105,10 @@ function failoverOutlook(state: StateView, vm: VirtualMachine): string {
 
   const delay = `${failoverDelayMs(state, vm) / 1_000} s`
   if (awaitsStop(vm)) return ` and has lost quorum: the VM counts as stopped after ${delay}`
+
+  // Quorum covers only the disks that the VM writes to, and no rescue disk.
+  const missingData = dataOutlook(state, vm)
+  if (missingData) return missingData
 
   const tie = whyTiedToNode(vm)
   return tie
