@@ -1,11 +1,15 @@
 /** Under local access, replicas go where writers need them, and no node writes without one. */
-import { updateVirtualMachineCommand } from '@keelson/coordinator/kinds'
+import {
+  createVirtualMachineCommand,
+  updateVirtualMachineCommand,
+} from '@keelson/coordinator/kinds'
 import { VOLUME_GROUP_LABEL } from '@keelson/shared/model'
 import { describe, expect, it } from 'vitest'
 import { isAtRest } from '../../../coordinator/src/kinds/common/vm-holds.ts'
 import { localAccessFindings } from '../../../coordinator/src/telemetry/findings/local-access.ts'
-import { ACTOR } from '../admin.ts'
+import { ACTOR, GIB } from '../admin.ts'
 import { REMOTE_CLASS } from '../local-access.ts'
+import { specOf } from '../machines.ts'
 import { checkFailover } from '../overlapping/liveness.ts'
 import { runScenario, type Scenario } from '../scenario.ts'
 import {
@@ -432,4 +436,31 @@ it('names the node with the data when it goes offline while a VM waits on an inc
 
     const { conditions } = state().virtualMachines.get('web')!.status
     expect(conditions.find(({ type }) => type === 'Ready')?.message).toContain(`bring ${home} back`)
+  }))
+
+it('brings a replica back to a VM that an unreplicated disk ties to its node', () =>
+  runScenario({}, async (scenario) => {
+    const { admin, complete, faults, guestsOf, isWriting, until } = scenario
+    const spec = specOf(GIB, 2)
+    const scratch = specOf(GIB, 1, [], TWO_DISKS).disks[1]!
+    const named = { name: 'web', labels: {}, dryRun: false }
+    await complete(
+      admin.sendCommand((admission) =>
+        createVirtualMachineCommand(admission, ACTOR, named, {
+          ...spec,
+          disks: [...spec.disks, scratch],
+        }),
+      ),
+    )
+    await until(() => isWriting('web') && statusOf(scenario, 'web-root').phase === 'Ready')
+
+    const [home = ''] = guestsOf('web')
+    const boot = faults.powerOff(home)
+    await until(() =>
+      statusOf(scenario, 'web-root').replicas.some(({ phase }) => phase === 'Deleting'),
+    )
+    boot()
+
+    await until(() => isWriting('web'))
+    await expectRepaired(scenario)
   }))

@@ -4,14 +4,14 @@
  */
 import { KeelsonError } from '@keelson/shared/errors'
 import { type VirtualMachine, VOLUME_GROUP_LABEL, type Volume } from '@keelson/shared/model'
+import { demandOfVm, rescheduleFailedVm } from '../../../placement/index.ts'
 import {
   commonNodes,
   companionsOf,
   createSelection,
   type Draft,
   futureReplicaNodes,
-  hasLocalAccess,
-  isDisklessWriter,
+  isReplicated,
   replicaNodes,
   type StateView,
 } from '../../../state/index.ts'
@@ -171,14 +171,12 @@ function nodeAwaiting(state: StateView, volume: Volume): string | undefined {
     const { node, phase } = status
     if (!isOnline(state, node) || replicaNodes(volume).includes(node)) return false
     if (isHeldBetweenDisks(state, vm, volume)) return !isRearranging(state)
-    if (!hasLocalAccess(state, volume) || isDisklessWriter(volume, node)) return false
+    if (!isReplicated(volume) || canReachVolume(state, vm, volume, node)) return false
     if (phase === 'Running' || spec.rules.pinned || spec.evictionPolicy === 'Block') return true
 
-    const common = commonNodes([volume, ...companionsOf(state, volume)])
-    const { nodes: allowed } = spec.rules
-    return !common.some(
-      (other) => isOnline(state, other) && (allowed.length === 0 || allowed.includes(other)),
-    )
+    // Its other disks, its rules or a lack of capacity can each tie the VM to this node.
+    const failover = rescheduleFailedVm(state, vm.meta, demandOfVm(vm), { explain: false })
+    return !replicaNodes(volume).includes(failover.node)
   }
 
   return vmsOf(state, volume).find(isWaiting)?.status.node
