@@ -1,6 +1,11 @@
 /** The kinds of random run, as described in README.md. */
 import { NO_LOG_MIX } from './overlapping/no-log-mix.ts'
-import { MIX_WITHOUT_RESTORES, RECOVERY_MIX, simulateOverlapping } from './overlapping/simulate.ts'
+import {
+  MIX_WITHOUT_RESTORES,
+  MOVES_MIX,
+  RECOVERY_MIX,
+  simulateOverlapping,
+} from './overlapping/simulate.ts'
 import { STORAGE_MIX } from './overlapping/storage-mix.ts'
 import { simulate, type Verdict } from './simulate.ts'
 import { STATUS_MIX } from './status/mix.ts'
@@ -11,6 +16,7 @@ export const MIXES: Readonly<Record<string, (seed: number, faultMs: number) => P
     overlapping: simulateOverlapping,
     'no-restores': (seed, faultMs) =>
       simulateOverlapping(seed, faultMs, { mix: MIX_WITHOUT_RESTORES }),
+    moves: (seed, faultMs) => simulateOverlapping(seed, faultMs, { mix: MOVES_MIX }),
     recovery: (seed, faultMs) => simulateOverlapping(seed, faultMs, { mix: RECOVERY_MIX }),
     safety: (seed, faultMs) => simulateOverlapping(seed, faultMs, { isSafetyOnly: true }),
     'no-log': (seed, faultMs) =>

@@ -74,7 +74,7 @@ export interface WorldOptions {
   /** Default: three to six. They are named n1, n2 and so on. */
   readonly nodes?: number
   /** Default: DRBD 9 in three worlds of four. */
-  readonly drbd?: 8 | 9
+  readonly drbd?: 8 | 9 | undefined
   /** Whether agents run VMs, images and backups too. */
   readonly hasAllDrivers?: boolean
   /** Whether pools can snapshot a volume that is in use. Default: on half of the nodes. */

@@ -19,7 +19,10 @@ export interface Run extends Cluster {
 
 /** The workloads and faults of a kind of run. */
 export interface Mix {
+  /** Default: as in any world. */
+  drawDrbd?(rng: Rng): 8 | 9
   drawVms(rng: Rng): string[]
+
   /** Injects faults and sends commands until the run's signal aborts. */
   startActors(run: Run): Promise<unknown>
 }

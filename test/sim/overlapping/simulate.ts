@@ -12,6 +12,7 @@ import { COMMANDS, cancelOperation, OPERATIONS, pickSubject, reattach } from './
 import { anyNode, drawSubset, type Mix, pause, pick, type Run, repeat } from './run.ts'
 
 const ACTIONS = { ...OPERATIONS, ...COMMANDS }
+const MOVES = ['VolumeMove', 'VirtualMachineMove'] as const
 const STEP_MS = 2_000
 const SETUP_MS = 12_000
 /** Longer than the 10 minutes after which a live migration gives up. */
@@ -30,10 +31,17 @@ const STORE_LOSSES: readonly FaultName[] = ['loseAndRecover', 'rollBackAndRecove
 /** Every fault and every operation. */
 export const GENERAL_MIX: Mix = mixOf(FAULT_NAMES)
 
+const NODE_FAULTS = FAULT_NAMES.filter((name) => !STORE_LOSSES.includes(name))
+
 /** The same, but the store is never lost or rolled back. */
-export const MIX_WITHOUT_RESTORES: Mix = mixOf(
-  FAULT_NAMES.filter((name) => !STORE_LOSSES.includes(name)),
-)
+export const MIX_WITHOUT_RESTORES: Mix = mixOf(NODE_FAULTS)
+
+/** The same again, but VMs and replicas move all the time, and half of the clusters have 8.4. */
+export const MOVES_MIX: Mix = {
+  ...MIX_WITHOUT_RESTORES,
+  drawDrbd: (rng) => pick(rng, [8, 9] as const),
+  startActors: (run) => startActors(run, NODE_FAULTS, { movesAlways: true }),
+}
 
 /** The same as the first, but every seed loses its store, often several times. */
 export const RECOVERY_MIX: Mix = {
@@ -69,8 +77,9 @@ export async function simulateOverlapping(
   faultMs: number,
   { isSafetyOnly = false, mix = GENERAL_MIX } = {},
 ): Promise<Verdict> {
-  const nodes = pick(seededRng(~seed), [3, 3, 4, 4, 5])
-  const cluster = await startCluster(seed, { nodes })
+  const rng = seededRng(~seed)
+  const nodes = pick(rng, [3, 3, 4, 4, 5])
+  const cluster = await startCluster(seed, { nodes, drbd: mix.drawDrbd?.(rng) })
   const { world } = cluster
   const end = new AbortController()
   let names = 0
@@ -180,7 +189,11 @@ async function createWorkloads(run: Run): Promise<void> {
 }
 
 /** Draws the seed's faults, work and rates, and runs them until the run's signal aborts. */
-function startActors(run: Run, faultNames: readonly FaultName[]): Promise<unknown> {
+function startActors(
+  run: Run,
+  faultNames: readonly FaultName[],
+  { movesAlways = false } = {},
+): Promise<unknown> {
   const { admin, signal, world } = run
   const { rng } = world
   const keysOf = <T extends object>(table: T) => Object.keys(table) as (keyof T)[]
@@ -193,7 +206,8 @@ function startActors(run: Run, faultNames: readonly FaultName[]): Promise<unknow
 
   const actions = [
     ...drawSubset(rng, keysOf(ACTIONS), 0.12),
-    ...drawSubset(rng, ['VolumeMove', 'VirtualMachineMove'] as const, 0.4),
+    ...drawSubset(rng, MOVES, 0.4),
+    ...(movesAlways ? MOVES.flatMap((move) => Array<typeof move>(4).fill(move)) : []),
   ]
 
   const [gapMs, durationMs] = [
@@ -201,6 +215,7 @@ function startActors(run: Run, faultNames: readonly FaultName[]): Promise<unknow
     pick(rng, [10_000, 30_000, 90_000]),
   ]
 
+  const actionGapsMs = movesAlways ? [3_000, 6_000] : [6_000, 20_000]
   const cancelChance = pick(rng, [0, 0.2, 0.7])
   world.note(`DRBD ${world.drbd}; faults: ${[...new Set(faults)]}; work: ${[...new Set(actions)]}`)
 
@@ -239,7 +254,7 @@ function startActors(run: Run, faultNames: readonly FaultName[]): Promise<unknow
 
   return Promise.all([
     ...Array.from({ length: pick(rng, [1, 2, 2, 3]) }, () => repeat(run, gapMs, injectFaults)),
-    ...Array.from({ length: 2 }, () => repeat(run, pick(rng, [6_000, 20_000]), act)),
+    ...Array.from({ length: 2 }, () => repeat(run, pick(rng, actionGapsMs), act)),
     repeat(run, pick(rng, [2_000, 8_000]), () => reattach(run)),
   ])
 }
