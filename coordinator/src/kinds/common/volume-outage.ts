@@ -3,7 +3,9 @@
  * and the Ready condition of VMs use this one answer.
  */
 import { isDiskful, isRestoring, type Replica, type Volume } from '@keelson/shared/model'
-import { NO_CURRENT_REPLICA } from '../storage/replica/conditions.ts'
+
+/** The reason of a volume's Writable condition if no replica is known to have every write. */
+export const NO_CURRENT_REPLICA = 'NoCurrentReplica'
 
 /** Why a volume is out of service; undefined if it works, or is still being created or restored. */
 export function whyVolumeUnavailable(volume: Volume): string | undefined {

@@ -7,9 +7,6 @@ export const DATA_FOREIGN = 'DataForeign'
 /** The condition that a volume has, as False, while it cannot be written. */
 export const WRITABLE = 'Writable'
 
-/** Its reason if another node would not help, because no replica is known to have every write. */
-export const NO_CURRENT_REPLICA = 'NoCurrentReplica'
-
 export function hasCondition({ status }: Volume, type: string): boolean {
   return status.conditions.some((condition) => condition.type === type)
 }

@@ -34,15 +34,10 @@ import {
 } from '../../../state/index.ts'
 import { refuseStillDeleting, requireFound } from '../../common/lookup.ts'
 import { refuseVolume } from '../../common/refuse.ts'
+import { NO_CURRENT_REPLICA } from '../../common/volume-outage.ts'
 import { updateRecoveryOrder } from './all-outdated.ts'
 import { announceSafetyChanges } from './announce.ts'
-import {
-  DATA_FOREIGN,
-  hasCondition,
-  NO_CURRENT_REPLICA,
-  WRITABLE,
-  withoutConditions,
-} from './conditions.ts'
+import { DATA_FOREIGN, hasCondition, WRITABLE, withoutConditions } from './conditions.ts'
 import { whyNoneCurrent } from './proof.ts'
 import { applySafetyRule } from './safety-rule.ts'
 import { withStatus } from './status.ts'
