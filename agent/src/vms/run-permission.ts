@@ -23,14 +23,16 @@ export interface RunPermissions {
   /** Rereads the volume states, and returns the UIDs of the VMs for which they changed. */
   refresh(): readonly string[]
   of(uid: string): RunPermission | undefined
-  /** The VM's volumes that accept writes only with quorum. */
-  quorumVolumesOf(uid: string): readonly string[]
+  /** The VM's volumes that use DRBD, even if this node is their sole copy and needs no quorum. */
+  replicatedVolumesOf(uid: string): readonly string[]
 }
 
 interface VolumeSummary
   extends Pick<RunPermission, 'peerVerdict' | 'heldSince' | 'replaced' | 'secondary' | 'volume'> {
   readonly volumes: readonly string[]
   readonly quorumVolumes: readonly string[]
+  readonly replicatedVolumes: readonly string[]
+
   /** A fingerprint of the volumes' states, to detect changes. */
   readonly fingerprint: string
 }
@@ -75,9 +77,11 @@ export function createRunPermissions(
     const peerVerdict = WORST_FIRST.find(findVolumeWith) ?? 'Given'
 
     const quorumVolumes = volumes.filter((name) => accessByVolume.get(name)?.needsQuorum)
-    const replicated = volumes
-      .flatMap((name) => accessByVolume.get(name) ?? [])
-      .filter(({ isReplicated, needsQuorum }) => isReplicated || needsQuorum)
+    const replicatedVolumes = volumes.filter(
+      (name) => accessByVolume.get(name)?.isReplicated || quorumVolumes.includes(name),
+    )
+
+    const replicated = replicatedVolumes.map((name) => accessByVolume.get(name)!)
 
     const isPrimaryWithQuorum =
       replicated.length > 0 &&
@@ -91,6 +95,8 @@ export function createRunPermissions(
       secondary: volumes.find((name) => accessByVolume.get(name)?.isSecondary),
       volumes,
       quorumVolumes,
+      replicatedVolumes,
+
       fingerprint: JSON.stringify(volumes.map((name) => accessByVolume.get(name))),
     }
   }
@@ -124,7 +130,7 @@ export function createRunPermissions(
         return hasChanged ? uid : []
       })
     },
-    quorumVolumesOf: (uid) => summaries.get(uid)?.quorumVolumes ?? [],
+    replicatedVolumesOf: (uid) => summaries.get(uid)?.replicatedVolumes ?? [],
     of(uid) {
       const summary = summaries.get(uid)
       const spec = specOf(vms.get(uid)?.desired)

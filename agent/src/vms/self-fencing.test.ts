@@ -45,7 +45,7 @@ function startNode(
         new Map([['lost', { peerVerdict: 'Refused', isUsable: true, sizeBytes: 1 }]]),
       findApart: async () => undefined,
     },
-    permissions: { quorumVolumesOf: (uid) => vms.get(uid)!.volumes },
+    permissions: { replicatedVolumesOf: (uid) => vms.get(uid)!.volumes },
     records: openVmRecordStore('/nonexistent'),
     run: () => new Promise(() => undefined),
     onNews: () => undefined,

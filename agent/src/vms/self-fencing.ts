@@ -18,7 +18,7 @@ import { type FencingHost, type Lease, type LeasedVm, startWatchdog } from './wa
 export interface SelfFencingOptions extends Pick<Environment, 'clock' | 'log'> {
   readonly host: FencingHost
   readonly cluster: Environment['cluster']
-  readonly permissions: Pick<RunPermissions, 'quorumVolumesOf'>
+  readonly permissions: Pick<RunPermissions, 'replicatedVolumesOf'>
   readonly records: VmRecordStore
   /** Queues a task behind the other work on a VM. */
   readonly run: (uid: string, task: () => Promise<void>) => Promise<void>
@@ -104,10 +104,13 @@ export function createSelfFencing(
     reconcileVm(uid)
   }
 
-  /** The VMs that the watchdog must guard: the managed VMs with a volume that needs quorum. */
+  /**
+   * The VMs that the watchdog must guard: the managed VMs with a replicated volume. That includes a
+   * sole copy, because the agent may die between the end of its grant and the next lease.
+   */
   function leasedVms(): readonly LeasedVm[] {
     return [...vms].flatMap(([uid, { desired, isForeign: isUnmanaged }]) => {
-      const volumes = permissions.quorumVolumesOf(uid)
+      const volumes = permissions.replicatedVolumesOf(uid)
       const timeoutMs = selfFenceAfterMs(specOf(desired)?.failover?.afterMs)
       return isUnmanaged || volumes.length === 0 ? [] : { uid, volumes, timeoutMs }
     })

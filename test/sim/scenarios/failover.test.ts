@@ -71,6 +71,24 @@ it.each([
   }),
 )
 
+it('kills the old guest before the failover, although its agent died as its grant ended', () =>
+  withVm(2, async (scenario, home) => {
+    const { faults, guestsOf, until, wait } = scenario
+    const stage = () => statusOf(scenario, 'web-root').soleCopies?.[0]?.stage
+
+    const repair = faults.cutReplication(home)
+    await until(() => stage() === 'Alone')
+    await wait(3_000)
+    repair()
+    await until(() => stage() === 'Guarded' || stage() === undefined, 1)
+
+    faults.killAgent(home)
+    await wait(5_000)
+    faults.cutReplication(home)
+    await untilMoved(scenario, home)
+    expect(guestsOf('web')).toHaveLength(1)
+  }))
+
 it("kills the old guest before the failover, although its node's agent died long before the partition", () =>
   withVm(3, async (scenario, home) => {
     scenario.faults.killAgent(home)

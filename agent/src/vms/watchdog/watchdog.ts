@@ -11,7 +11,7 @@ import type { Environment } from '../../reconcile/index.ts'
 /** A VM that can fail over on loss of quorum. */
 export interface LeasedVm {
   readonly uid: string
-  /** The DRBD resources of its volumes that need quorum. */
+  /** The DRBD resources of its volumes. One that needs no quorum never lacks it. */
   readonly volumes: readonly string[]
   readonly timeoutMs: number
 }
