@@ -28,6 +28,8 @@ export interface Network {
   readonly deaf: Set<string>
   /** The additional delay of a node's messages to the coordinator, in milliseconds. */
   readonly reportDelays: Map<string, number>
+  /** The same for the coordinator's messages to a node. */
+  readonly orderDelays: Map<string, number>
   /** Ends connections: of one host, or all of them. */
   disconnect(node?: string): void
 }
@@ -47,6 +49,7 @@ export function createNetwork(options: NetworkOptions): Network {
     mute: new Set(),
     deaf: new Set(),
     reportDelays: new Map(),
+    orderDelays: new Map(),
     disconnect(node) {
       for (const connection of [...connections]) {
         if (node === undefined || connection.node === node) {
@@ -81,7 +84,11 @@ export function createNetwork(options: NetworkOptions): Network {
 
     connections.add(connection)
 
-    const toAgent = createLane(clock, () => rng.next() * network.delayMs)
+    const toAgent = createLane(
+      clock,
+      () => rng.next() * network.delayMs + (network.orderDelays.get(node) ?? 0),
+    )
+
     const toCoordinator = createLane(
       clock,
       () => rng.next() * network.delayMs + (network.reportDelays.get(node) ?? 0),

@@ -229,3 +229,23 @@ it('ends the discard of a cancelled move only when the peer has applied the undo
 
     await expectRepaired(scenario)
   }))
+
+it('resyncs the source of a cancelled move that still had its old link at the undo', () =>
+  runScenario({ drbd: 8 }, async (scenario) => {
+    const { faults, run, wait, world } = scenario
+    const [source = '', peer = '', target = ''] = await createOnTwoNodes(scenario)
+    await run('AttachVolume', { ...ATTACH, node: peer })
+    await untilWritten(scenario)
+
+    // The source skips the move. It has the undo before its peer even begins the move.
+    const restart = faults.killAgent(source)
+    world.network.orderDelays.set(peer, 2_000)
+    await run('MoveReplica', { volume: 'v', fromNode: source, toNode: target, toPool: '' })
+    await wait(500)
+    await cancelMove(scenario)
+    restart()
+    await wait(4_000)
+
+    world.network.orderDelays.clear()
+    await expectRepaired(scenario)
+  }))

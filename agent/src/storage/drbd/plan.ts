@@ -35,7 +35,7 @@ import {
   mayResyncFromStalePeer,
   sharesSyncSource,
 } from './sync-source.ts'
-import { isRefusedAsUnrelated } from './unrelated-data.ts'
+import { isRefusedAsUnrelated, isRefusedUnderOrder } from './unrelated-data.ts'
 import type { DrbdProfile } from './versions.ts'
 
 /** The possible steps. `ensureResource` runs each at most once per call. */
@@ -239,7 +239,8 @@ export function findRecordUpdates(input: ResourcePlanInput): Partial<ResourceRec
     isDualPrimaryOn || (record.wasShared === true && !areAllPeersConnected(input))
 
   // A request to discard split-brain changes is complete once all peers have reconnected.
-  const discarded = discardChanges && (record.discarded || areAllPeersConnected(input))
+  const staysDiscarded = record.discarded && !isRefusedUnderOrder(input)
+  const discarded = discardChanges && (staysDiscarded || areAllPeersConnected(input))
   const currentFields = {
     wasUpToDate: record.wasUpToDate || kernel.device?.disk === 'UpToDate',
     lacksOwnData: lacksOwnData(config, record, kernel),

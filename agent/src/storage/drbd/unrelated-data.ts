@@ -11,12 +11,19 @@ import type { RoleInput } from './plan-role.ts'
 const REFUSALS_BEFORE_RESET = 2
 
 /** Whether the peer is there, and has refused this node although it offered to discard its data. */
-export function isRefusedAsUnrelated({ config, kernel, profile, record }: RoleInput): boolean {
+export function isRefusedAsUnrelated(input: RoleInput): boolean {
+  return isRefusedUnderOrder(input) && (input.record?.discardOffers ?? 0) >= REFUSALS_BEFORE_RESET
+}
+
+/**
+ * Whether the peer refuses this node while a connected coordinator says that the peer's data is
+ * the valid one. A link that the node has had since that order then proves nothing: the peer may
+ * have gone through the rest of a move afterward.
+ */
+export function isRefusedUnderOrder({ config, kernel, profile }: RoleInput): boolean {
   // A primary whose disk has failed refuses old data too, which is then the only data left.
   if (profile.kind !== 'TwoReplicas' || !config.replication.mayReset) return false
-  if (kernel?.role !== 'Secondary' || !isTurnedAway(kernel)) return false
-
-  return (record?.discardOffers ?? 0) >= REFUSALS_BEFORE_RESET
+  return kernel?.role === 'Secondary' && isTurnedAway(kernel)
 }
 
 /** The offers to record for a new one. A node that still waits for its peer repeats the last. */
