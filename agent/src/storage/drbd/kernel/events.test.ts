@@ -55,7 +55,15 @@ describe('DRBD events', () => {
       suspended: ['user', 'quorum'],
       forcesIoFailures: true,
       device: { disk: 'Diskless', quorum: false },
-      peers: [{ nodeId: 2, name: 'n3', inFlight: 6, syncSuspended: ['peer', 'dependency'] }],
+      peers: [
+        {
+          nodeId: 2,
+          name: 'n3',
+          hasSockets: true,
+          inFlight: 6,
+          syncSuspended: ['peer', 'dependency'],
+        },
+      ],
     })
   })
   it('remove destroyed peers and resources from the state', () => {

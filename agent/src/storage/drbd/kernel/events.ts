@@ -4,7 +4,7 @@
  */
 
 /** The object types that are tracked. Events about other types are ignored. */
-export type EventObject = 'resource' | 'device' | 'connection' | 'peer-device'
+export type EventObject = 'resource' | 'device' | 'connection' | 'path' | 'peer-device'
 
 /** One parsed line of `drbdsetup events2`. */
 export type DrbdEvent =
@@ -29,7 +29,13 @@ export type Fields = Readonly<Record<string, string>>
 
 const TIMESTAMP = /^\d{4}-\d\d-\d\dT\S+ /
 const STATE_KINDS: ReadonlySet<string> = new Set(['exists', 'create', 'change', 'destroy'])
-const OBJECTS: ReadonlySet<string> = new Set(['resource', 'device', 'connection', 'peer-device'])
+const OBJECTS: ReadonlySet<string> = new Set([
+  'resource',
+  'device',
+  'connection',
+  'path',
+  'peer-device',
+])
 
 /**
  * Parses one line of `drbdsetup events2`, which has the form `KIND OBJECT name:value…`. Returns

@@ -59,6 +59,12 @@ describe('detection of stuck DRBD states', () => {
   it.each<[string, KernelResource, number, string | undefined]>([
     ['ignores a healthy resource', resource({}), 0, undefined],
     ['ignores an unreachable peer', resource({ connection: 'Connecting' }), 0, undefined],
+    [
+      'reconnects if a handshake never ends',
+      resource({ connection: 'Connecting', hasSockets: true }),
+      1,
+      'reconnect',
+    ],
     ['ignores a StandAlone connection', resource({ connection: 'StandAlone' }), 0, undefined],
     [
       'reconnects if stuck in NetworkFailure',

@@ -142,7 +142,10 @@ function findPeerSymptom(
   const isDualPrimary = kernel.role === 'Primary' && peer.role === 'Primary'
   const reconnectIfSafe = isDualPrimary ? {} : ({ remedy: 'reconnect', nodeId } as const)
 
-  if (TRANSIENT_CONNECTION_STATES.has(connection)) {
+  // If only the peer could commit the handshake, DRBD keeps the sockets and never tries again.
+  const isHalfConnected = connection === 'Connecting' && peer.hasSockets
+
+  if (isHalfConnected || TRANSIENT_CONNECTION_STATES.has(connection)) {
     const text = `has a stalled connection to ${peerName}: ${connection}`
     return { resource, text, ...reconnectIfSafe, graceMs: MINUTE_MS }
   }

@@ -41,7 +41,10 @@ export interface KernelPeer {
   /** The name in the configuration, or `ONLY_PEER`. */
   readonly name: string
   readonly connection: string
+  /** The sockets to this peer are open, so a handshake has at least begun. DRBD 9 only. */
+  readonly hasSockets?: boolean
   readonly role: string
+
   readonly disk: string
   readonly replication: string
   /** Why resync is paused: `user`, `peer`, `dependency`; empty if it is not. */
@@ -272,7 +275,7 @@ function trackLocalWrites(objects: Objects, event: StateEvent): void {
 }
 
 /**
- * Builds a typed resource from the raw event fields of its DRBD objects. Each peer has two objects,
+ * Builds a typed resource from the raw event fields of its DRBD objects. Each peer has objects
  * whose keys end in its node ID, such as `connection 1` and `peer-device 1`.
  */
 function buildResource(name: string, objects: Objects): KernelResource {
@@ -285,9 +288,12 @@ function buildResource(name: string, objects: Objects): KernelResource {
     suspended: parseReasons(resource.suspended),
     forcesIoFailures: resource['force-io-failures'] === 'yes',
     device: device && buildDevice(device),
-    peers: connections.map(([key, connection]) =>
-      buildPeer(connection, objects.get(key.replace('connection', 'peer-device')) ?? {}),
-    ),
+    peers: connections.map(([key, connection]) => ({
+      ...buildPeer(connection, objects.get(key.replace('connection', 'peer-device')) ?? {}),
+      ...(objects.get(key.replace('connection', 'path'))?.established === 'yes' && {
+        hasSockets: true,
+      }),
+    })),
   }
 }
 
