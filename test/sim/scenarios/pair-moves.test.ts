@@ -3,11 +3,13 @@
 import { describe, expect, it } from 'vitest'
 import { readMetadata } from '../../../agent/src/storage/drbd/fake/metadata.ts'
 import { volumesOn } from '../devices.ts'
+import { REMOTE_CLASS } from '../local-access.ts'
 import { checkRepaired } from '../overlapping/liveness.ts'
 import { runScenario, type Scenario } from '../scenario.ts'
 import {
   ATTACH,
   completeDisks,
+  createRemoteClass,
   expectRepaired,
   nodesOf,
   postponeHealing,
@@ -247,5 +249,29 @@ it('resyncs the source of a cancelled move that still had its old link at the un
     await wait(4_000)
 
     world.network.orderDelays.clear()
+    await expectRepaired(scenario)
+  }))
+
+it("advises taking along a VM's other disk that DRBD 8.4 could not reach from the move's target", () =>
+  runScenario({ drbd: 8 }, async (scenario) => {
+    const { createVm, run, state, until } = scenario
+    await createRemoteClass(scenario)
+
+    const home = await createVm('web', 2, [], { storageClass: REMOTE_CLASS, hasDataDisk: true })
+    for (const volume of ['web-root', 'web-data']) {
+      await until(() => statusOf(scenario, volume).phase === 'Ready')
+      await run('RemoveReplica', {
+        volume,
+        node: nodesOf(scenario, volume).find((one) => one !== home)!,
+      })
+      await until(() => statusOf(scenario, volume).replicas.length === 1)
+    }
+
+    const remedy = () => state().runningOperations()[0]?.waiting?.remedy
+    await run('MoveReplica', { volume: 'web-root', fromNode: home, toNode: '', toPool: '' })
+    await until(() => remedy()?.includes('vm migrate'))
+    expect(remedy()).toBe('keelson vm migrate web --with-local-disks')
+
+    await run('MoveVirtualMachine', { name: 'web', toNode: '', withLocalDisks: true })
     await expectRepaired(scenario)
   }))
