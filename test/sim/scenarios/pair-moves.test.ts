@@ -275,3 +275,22 @@ it("advises taking along a VM's other disk that DRBD 8.4 could not reach from th
     await run('MoveVirtualMachine', { name: 'web', toNode: '', withLocalDisks: true })
     await expectRepaired(scenario)
   }))
+
+it('rebuilds the replica of a node that died before it was promoted, without a third peer', () =>
+  runScenario({ drbd: 8 }, async (scenario) => {
+    const { faults, run, until } = scenario
+    const [peer = '', dead = '', spare = ''] = await createOnTwoNodes(scenario)
+    await run('AttachVolume', { ...ATTACH, node: peer })
+    await untilWritten(scenario)
+
+    // The end of the writer begins an epoch that the dead node never reports in.
+    faults.killAgent(dead)
+    await run('DetachVolume', { volume: 'v', node: peer })
+    await until(() => !statusOf(scenario).writers)
+    faults.powerOff(dead)
+    await run('AttachVolume', { ...ATTACH, node: dead })
+
+    await until(() => completeDisks(scenario).includes(spare))
+    expect(statusOf(scenario).attachments).toBeUndefined()
+    await expectRepaired(scenario)
+  }))

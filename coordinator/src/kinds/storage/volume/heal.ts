@@ -12,6 +12,7 @@ import {
   createSelection,
   type Draft,
   dataReplicas,
+  isLimitedToTwoNodes,
   type StateView,
 } from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
@@ -319,9 +320,10 @@ function replaceReplica(draft: Draft, volume: Volume, node: string): string {
   // An empty target node and pool leave the choice to the scheduler.
   const request = { stamp, volume: volume.meta.name, fromNode: node, toNode: '', toPool: '' }
 
-  // A fenced node no longer needs its attachment. On DRBD 8.4 it could not keep it anyway, because
-  // its replica is retired for the move.
-  const detached = isConfirmedOff(state, volume, node) ? withoutAttachment(volume, node) : volume
+  // A fenced node no longer needs its attachment. On DRBD 8.4 none can keep it, because its replica
+  // is retired for the move. The checks above have shown that it cannot write.
+  const losesAttachment = isConfirmedOff(state, volume, node) || isLimitedToTwoNodes(state, volume)
+  const detached = losesAttachment ? withoutAttachment(volume, node) : volume
 
   const { operation } = beginMove(draft, detached, replica, request)
   preemptOperations(
