@@ -19,6 +19,7 @@ import {
   writesAloneByDesign,
 } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
+import { findUnconfirmingSource } from './completion.ts'
 import { isConnected } from './connections.ts'
 import { hasUsableData, inSyncWith } from './current-replicas.ts'
 import { hasApplied, isReporting } from './epochs.ts'
@@ -126,11 +127,11 @@ function mayWriteAlone(
 
   // A resize makes the peers Inconsistent, and the writer's DRBD does not always notice.
   if (isDiskful(replica) && isGrowing(volume)) return true
-  if (inSyncCount >= wantedCopies(volume)) return false
+  if (inSyncCount >= wantedCopies(volume)) return stage === 'Alone' && mayResyncAgain(volume)
   if (stage === 'Alone' || stage === 'Ending') return true
 
-  // A diskless writer keeps quorum through a peer that has it.
-  if (!isDiskful(replica) && replica.replication?.quorum !== false) return false
+  // A diskless writer needs the grant even if it keeps quorum as its own tiebreaker. DRBD then
+  // refuses every change that would end that quorum, such as the return of an Outdated replica.
   return !shouldAwaitPeers(state, volume, replica, now)
 }
 
@@ -145,6 +146,11 @@ function mayLeaveSecondPrimary(state: StateView, volume: Volume, node: string): 
   const isSource = volume.status.attachments?.[0]?.node === node
   const hasLeft = isNodeLost(state, volume, second) || findSoleCopy(volume, node)?.stage === 'Alone'
   return isSource && needsEveryDisk(volume, second) && hasLeft
+}
+
+/** A resync under a diskless writer is repeated if it has skipped writes. */
+function mayResyncAgain(volume: Volume): boolean {
+  return dataReplicas(volume).some((replica) => findUnconfirmingSource(volume, replica))
 }
 
 function isGrowing({ spec, status }: Volume): boolean {
