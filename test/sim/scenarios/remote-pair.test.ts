@@ -1,0 +1,29 @@
+/** A diskless writer of two replicas, which DRBD 9 counts as a tiebreaker. */
+import { expect, it } from 'vitest'
+import { runScenario } from '../scenario.ts'
+import {
+  ATTACH,
+  createRemoteVolume,
+  expectRepaired,
+  postponeHealing,
+  statusOf,
+  untilWritten,
+} from './steps.ts'
+
+it('gets a grant while it reaches one replica, and loses it once both are in sync', () =>
+  runScenario({ nodes: 3 }, async (scenario) => {
+    const { faults, run, wait } = scenario
+    await postponeHealing(scenario)
+
+    const [replica = '', , writer = ''] = await createRemoteVolume(scenario, { replicas: 2 })
+    await run('AttachVolume', { ...ATTACH, node: writer })
+    await untilWritten(scenario)
+
+    faults.cutLink(writer, replica)
+    await wait(10_000)
+    expect(statusOf(scenario).soleCopies).toMatchObject([{ node: writer, stage: 'Alone' }])
+    await untilWritten(scenario)
+
+    await expectRepaired(scenario)
+    expect(statusOf(scenario).soleCopies).toMatchObject([{ node: writer, stage: 'Guarded' }])
+  }))
