@@ -83,6 +83,7 @@ export interface WorldOptions {
   readonly syncBytesPerSecond?: number
 }
 
+const UNSOUND = /(broken invariants|operations went astray|store is at |TypeError: )[^"]*/
 const START_MS = Date.UTC(2030, 0, 1)
 
 /** Builds the world of a seed; nothing runs yet. */
@@ -96,8 +97,7 @@ export function createWorld(seed: number, options: WorldOptions = {}): World {
     process: 'coordinator',
     level: 'warn',
     write(line) {
-      const [problem] =
-        /(broken invariants|operations went astray|store is at )[^"]*/.exec(line) ?? []
+      const [problem] = UNSOUND.exec(line) ?? []
       if (problem) world.report(`unsound state: ${problem}`)
     },
   })
