@@ -6,6 +6,7 @@
 import { isDiskful, VOLUME_GROUP_LABEL, type Volume } from '@keelson/shared/model'
 import type { StateView } from './cluster-state.ts'
 import { dataReplicas, isReplicated } from './replicas.ts'
+import { isLimitedToTwoNodes } from './replication.ts'
 import { createGrouping } from './selections.ts'
 
 /** Whether the class lets nodes without a replica attach. A volume without a class does not. */
@@ -15,7 +16,10 @@ export function allowsRemoteAccess(state: StateView, storageClass: string): bool
 
 /** Whether a volume uses DRBD, but may be attached only on the nodes of its replicas. */
 export function hasLocalAccess(state: StateView, volume: Volume): boolean {
-  return isReplicated(volume) && !allowsRemoteAccess(state, volume.spec.storageClass)
+  if (!isReplicated(volume)) return false
+
+  // DRBD 8.4 serves no diskless client, whatever the class allows.
+  return !allowsRemoteAccess(state, volume.spec.storageClass) || isLimitedToTwoNodes(state, volume)
 }
 
 /** Those of the named volumes that have local access. */

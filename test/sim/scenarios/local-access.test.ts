@@ -341,9 +341,9 @@ it('promises no restart to a VM that has lost one disk and has the sole copy of 
     await expectRepaired(scenario)
   }))
 
-it('names the node with the data if a VM is left on a node whose unsynced replica has gone', () =>
+it('keeps the unsynced replica that a VM of a remote class has failed over to on DRBD 8.4', () =>
   runScenario({ drbd: 8 }, async (scenario) => {
-    const { faults, run, state, until, wait } = scenario
+    const { attempt, faults, run, state, until, wait } = scenario
     const [home = '', fromNode = '', toNode = ''] = await createRemoteVm(scenario)
     faults.cutLink(home, toNode)
     await run('MoveReplica', { volume: 'web-root', fromNode, toNode, toPool: '' })
@@ -357,17 +357,10 @@ it('names the node with the data if a VM is left on a node whose unsynced replic
 
     boot()
     await wait(3_000)
-    await run('CancelOperation', { name: statusOf(scenario, 'web-root').move!.operation })
-    await until(
-      () =>
-        !nodesOf(scenario, 'web-root').slice(0, 2).includes(toNode) && !kernelOf(scenario, toNode),
-    )
-    faults.powerOff(home)
-    await wait(30_000)
 
-    const { conditions, node } = state().virtualMachines.get('web')!.status
-    expect(node).toBe(toNode)
-    expect(JSON.stringify(conditions)).toMatch(new RegExp(`diskless clients.*bring [^"]*${home}`))
+    const name = statusOf(scenario, 'web-root').move!.operation
+    const refusal = await attempt('CancelOperation', { name })
+    expect(refusal?.message).toContain('requires the new local replica')
     await expectRepaired(scenario)
   }))
 

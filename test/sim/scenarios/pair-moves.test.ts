@@ -252,7 +252,7 @@ it('resyncs the source of a cancelled move that still had its old link at the un
     await expectRepaired(scenario)
   }))
 
-it("advises taking along a VM's other disk that DRBD 8.4 could not reach from the move's target", () =>
+it("takes along a VM's other disk, which DRBD 8.4 could not reach from the move's target", () =>
   runScenario({ drbd: 8 }, async (scenario) => {
     const { createVm, run, state, until } = scenario
     await createRemoteClass(scenario)
@@ -270,10 +270,27 @@ it("advises taking along a VM's other disk that DRBD 8.4 could not reach from th
     const remedy = () => state().runningOperations()[0]?.waiting?.remedy
     await run('MoveReplica', { volume: 'web-root', fromNode: home, toNode: '', toPool: '' })
     await until(() => remedy()?.includes('vm migrate'))
-    expect(remedy()).toBe('keelson vm migrate web --with-local-disks')
+    expect(remedy()).toBe('keelson vm migrate web')
 
-    await run('MoveVirtualMachine', { name: 'web', toNode: '', withLocalDisks: true })
+    await run('MoveVirtualMachine', { name: 'web', toNode: '' })
     await expectRepaired(scenario)
+  }))
+
+it("keeps a VM's disks together on DRBD 8.4, although their class allows remote access", () =>
+  runScenario({ drbd: 8, nodes: 5 }, async (scenario) => {
+    const { createVm, faults, guestsOf, isWriting, run, state, until } = scenario
+    await createRemoteClass(scenario)
+
+    const home = await createVm('web', 2, [], { storageClass: REMOTE_CLASS, hasDataDisk: true })
+    const [fromNode = '', toNode = ''] = nodesOf(scenario, 'web-root').filter((one) => one !== home)
+    await run('MoveReplica', { volume: 'web-root', fromNode, toNode, toPool: '' })
+    await until(() => !statusOf(scenario, 'web-root').move)
+
+    faults.powerOff(home)
+    await until(() => state().nodes.get(home)?.status.phase === 'Offline')
+    await run('ConfirmNodeOff', { node: home, why: 'test' })
+    await until(() => isWriting('web'))
+    expect(guestsOf('web')).not.toContain(home)
   }))
 
 it('rebuilds the replica of a node that died before it was promoted, without a third peer', () =>

@@ -5,7 +5,7 @@
 
 import { isExpendable, type VirtualMachine, type Volume } from '@keelson/shared/model'
 import type { StateView } from '../../../state/index.ts'
-import { dataReplicas, hasLocalAccess, isLimitedToTwoNodes } from '../../../state/index.ts'
+import { hasLocalAccess } from '../../../state/index.ts'
 import { isOnline, requireFound } from '../../common/lookup.ts'
 import { refuseVolumeInUse } from '../../common/refuse.ts'
 import { isInFailedPool } from './failed-pools.ts'
@@ -138,7 +138,7 @@ export function describeAttachedUse(
   if (vm) {
     return {
       problem: `is in use by VM "${vm.meta.name}" on ${node}`,
-      remedy: `${commandToVacate(state, vm)}, then move the volume again`,
+      remedy: `${commandToVacate(vm)}, then move the volume again`,
     }
   }
 
@@ -152,29 +152,13 @@ export function describeAttachedUse(
  * The CLI command to suggest as the next step for getting a VM off its node. It depends on whether
  * the VM is in rescue mode, may leave the node, and can be live-migrated.
  */
-export function commandToVacate(
-  state: StateView,
-  { meta: { name }, spec, status }: VirtualMachine,
-): string {
+export function commandToVacate({ meta: { name }, spec, status }: VirtualMachine): string {
   if (status.rescue) return `keelson vm rescue disable ${name}`
   if (spec.rules.pinned || spec.evictionPolicy === 'Block') return `keelson vm stop ${name}`
 
   const liveMigratable = status.conditions.find(({ type }) => type === 'LiveMigratable')
-  if (liveMigratable?.status !== 'False') {
-    const disks = status.disks.flatMap(({ volume }) => state.volumes.get(volume) ?? [])
-    const needsCopy = disks.some((disk) => staysBehind(state, disk))
-    return `keelson vm migrate ${name}${needsCopy ? ' --with-local-disks' : ''}`
-  }
+  if (liveMigratable?.status !== 'False') return `keelson vm migrate ${name}`
 
   const flag = liveMigratable.reason === 'Volumes' ? '--with-local-disks' : '--allow-restart'
   return `keelson vm migrate ${name} ${flag}`
-}
-
-/** A single replica with remote access does not follow its VM, and DRBD 8.4 cannot reach it. */
-function staysBehind(state: StateView, volume: Volume): boolean {
-  return (
-    dataReplicas(volume).length === 1 &&
-    !hasLocalAccess(state, volume) &&
-    isLimitedToTwoNodes(state, volume)
-  )
 }

@@ -25,7 +25,6 @@ import {
   foreignVolumesIn,
   futureReplicaNodes,
   hasLocalAccess,
-  isLimitedToTwoNodes,
   type ListedForeignVolume,
   replicaNodes,
   replicationProblem,
@@ -264,8 +263,7 @@ function whyVmCouldNotLeave(
   { node: fromNode }: Replica,
   toNode: string,
 ): string | undefined {
-  const tiesVm = (disk: Volume): boolean =>
-    isUsedOn(disk, fromNode) && (hasLocalAccess(state, disk) || isLimitedToTwoNodes(state, disk))
+  const tiesVm = (disk: Volume): boolean => isUsedOn(disk, fromNode) && hasLocalAccess(state, disk)
   if (!isOnline(state, fromNode) || !tiesVm(volume)) return undefined
 
   const ownNodes = [...replicaNodes(volume).filter((node) => node !== fromNode), toNode]

@@ -222,7 +222,7 @@ function sourceWaits(state: StateView, volume: Volume): readonly Wait[] {
   if (!vm && !isUsedOn(volume, node)) return [waitToRemoveUnusedSource(state, volume, source)]
 
   const remedy = vm
-    ? commandToVacate(state, state.virtualMachines.get(vm)!)
+    ? commandToVacate(state.virtualMachines.get(vm)!)
     : `keelson volume detach ${volume.meta.name} --node ${node}`
 
   return [{ reason: `the volume to be detached from ${node}`, node, remedy }]
