@@ -52,6 +52,23 @@ export function updateGrants(state: StateView, original: Volume, now: number): V
     if (copy) volume = withSoleCopy(volume, copy)
   }
 
+  const isFirstEntry = volume.status.soleCopies && !original.status.soleCopies
+  return isFirstEntry ? withEveryWriterListed(volume, now) : volume
+}
+
+/**
+ * Entries replace the count of disks as proof, so they have to account for a second primary's
+ * writes too, even if it is unconfirmed. Otherwise the listed node would be current without them.
+ */
+function withEveryWriterListed(original: Volume, now: number): Volume {
+  let volume = original
+  for (const { node } of activeWriters(original)) {
+    const replica = findReplica(volume, node)
+    if (!replica || findSoleCopy(volume, node) || needsEveryDisk(volume, node)) continue
+
+    volume = withSoleCopy(volume, soleCopyOn(replica, 'Guarded', now))
+  }
+
   return volume
 }
 

@@ -16,6 +16,7 @@ import {
   inSyncWith,
   nodesNewerThan,
   replicasWithAllWrites,
+  showsAllWrites,
 } from './current-replicas.ts'
 import { lostDisks } from './retirement.ts'
 import { findSoleCopy } from './sole-copies.ts'
@@ -39,6 +40,20 @@ export function whyNoneCurrent(state: StateView, volume: Volume): Obstacle | und
 
   const best = candidates.find((replica) => hasUsableData(volume, replica)) ?? candidates[0]
   return best && whyNotCurrent(state, volume, best)
+}
+
+/** The same for a node without a replica, which can use only those that it is connected to. */
+export function whyNoCurrentSource(
+  state: StateView,
+  volume: Volume,
+  client: Replica | undefined,
+): Obstacle | undefined {
+  const sources = client ? inSyncWith(state, volume, client) : []
+  const isCutOff = sources.length > 0 && !sources.some((one) => showsAllWrites(state, volume, one))
+  return (
+    whyNoneCurrent(state, volume) ??
+    (isCutOff ? whyNotCurrent(state, volume, sources[0]!) : undefined)
+  )
 }
 
 /** Names a node that may have writes which the replica lacks. Undefined if there is none. */

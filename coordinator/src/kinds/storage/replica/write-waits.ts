@@ -4,7 +4,7 @@ import { dataReplicas, type StateView } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
 import { isConnected } from './connections.ts'
 import { inSyncWith, replicasWithAllWrites } from './current-replicas.ts'
-import { type Obstacle, whyNoneCurrent, whyNotCurrent } from './proof.ts'
+import { type Obstacle, whyNoCurrentSource, whyNoneCurrent, whyNotCurrent } from './proof.ts'
 import { findSoleCopy } from './sole-copies.ts'
 import { findReplica } from './status.ts'
 import { activeWriters, findWriter, mayStillWrite } from './writers.ts'
@@ -92,7 +92,7 @@ function whyUnproven(state: StateView, volume: Volume, replica: Replica): Obstac
   }
 
   if (isDiskful(replica)) return whyNotCurrent(state, volume, replica)
-  return replicasWithAllWrites(state, volume).length > 0 ? undefined : whyNoneCurrent(state, volume)
+  return whyNoCurrentSource(state, volume, replica)
 }
 
 function describeMissingPeers(state: StateView, volume: Volume, writer: Replica): string {

@@ -26,7 +26,7 @@ import { refuseVolume, refuseVolumeInUse } from '../../common/refuse.ts'
 import { freeDrbdNodeId, newReplica } from '../replica/allocation.ts'
 import { isConnected } from '../replica/connections.ts'
 import { inSyncWith, replicasWithAllWrites, showsAllWrites } from '../replica/current-replicas.ts'
-import { whyNoneCurrent, whyNotCurrent } from '../replica/proof.ts'
+import { whyNoCurrentSource, whyNoneCurrent, whyNotCurrent } from '../replica/proof.ts'
 import { findReplica, withStatus } from '../replica/status.ts'
 import { whyNotWritable } from '../replica/write-waits.ts'
 import { findWriter, isReplaced } from '../replica/writers.ts'
@@ -147,7 +147,7 @@ function requireRemoteData(state: StateView, volume: Volume, node: string): void
   // DRBD keeps a client away from older data, but not from data that has diverged.
   const obstacle =
     discardingNode === undefined
-      ? whyNoneCurrent(state, volume)
+      ? whyNoCurrentSource(state, volume, findReplica(volume, node))
       : {
           problem: `the replica on ${discardingNode} has diverged`,
           remedy:
@@ -171,7 +171,7 @@ export function awaitsCurrentReplica(state: StateView, volume: Volume, node: str
 
   return isDiskful(replica)
     ? !showsAllWrites(state, volume, replica)
-    : whyNoneCurrent(state, volume) !== undefined
+    : whyNoCurrentSource(state, volume, replica) !== undefined
 }
 
 /** Raises FAILED_PRECONDITION unless a client on the node can use the volume. */
