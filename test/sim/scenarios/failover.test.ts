@@ -167,13 +167,19 @@ it('says why the volume of a starting VM cannot be attached', () =>
 
 it('starts a VM on another node if the replica on its own node was removed during a cluster shutdown', () =>
   runScenario({ drbd: 8 }, async (scenario) => {
-    const { isWriting, run, state, until } = scenario
+    const { faults, isWriting, run, state, until } = scenario
     const [home = ''] = await createRemoteVm(scenario)
 
     // A shutdown releases the volume, but keeps the VM's placement.
     await run('ShutDownCluster', { force: true })
     await until(() => !state().volumes.get('web-root')!.status.writers)
+
+    // The VM holds its replica only while that node is online.
+    const boot = faults.powerOff(home)
+    await until(() => state().nodes.get(home)!.status.phase === 'Offline')
     await run('RemoveReplica', { volume: 'web-root', node: home })
+    boot()
+    await until(() => state().nodes.get(home)!.status.phase === 'Online')
     await run('StartCluster', { connectedNodes: ['n1', 'n2', 'n3'], withoutNodes: [] })
 
     await until(() => isWriting('web'))
