@@ -18,7 +18,7 @@
     [
       quorum,
       failover,
-            failed-disks,
+      failed-disks,
       generations,
 
       replica-safety,
