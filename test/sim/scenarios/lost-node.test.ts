@@ -154,4 +154,18 @@ describe('a lost node with a replica of a diskless writer', () => {
       await untilWritten(scenario)
       await expectRepaired(scenario)
     }))
+
+  it("gives up no write unasked if the writer dies before the node's replicas are removed", () =>
+    runScenario({}, async (scenario) => {
+      const { faults, run, state, until } = scenario
+      const { deletion, lost, survivor, writer } = await destroyReplica(scenario)
+      await run('LoseNode', deletion)
+      faults.powerOff(writer)
+      await until(() => !state().nodes.has(lost))
+      await until(() => state().nodes.get(writer)!.status.phase === 'Offline')
+      await run('ConfirmNodeOff', { node: writer, why: '' })
+
+      const refusal = await scenario.attempt('AttachVolume', { ...ATTACH, node: survivor })
+      expect(refusal?.details.join()).toMatch(new RegExp(`lost replica on ${lost} .* --force`))
+    }))
 })

@@ -17,18 +17,29 @@ import {
   isRetired,
   type Replica,
   type Snapshot,
+  setCondition,
   snapshotCopies,
   sourceOf,
   type VirtualMachine,
   type Volume,
 } from '@keelson/shared/model'
 import { failOperations, notifyNodeDeleted } from '../../../operations/index.ts'
-import { createDraft, type Draft, dataReplicas, type StateView } from '../../../state/index.ts'
+import {
+  createDraft,
+  type Draft,
+  dataReplicas,
+  type NodeRecord,
+  type StateView,
+} from '../../../state/index.ts'
 import type { CommandOf, Decision, NodeLossImpact } from '../../common/command.ts'
 import { findNode } from '../../common/lookup.ts'
 import { refuseProtected } from '../../common/protection.ts'
 import { isImageCopy } from '../../storage/image-copy/index.ts'
-import { mayHaveOnlyCopy, withoutLostReplica } from '../../storage/replica/lost-replica.ts'
+import {
+  DATA_LOSS_ACCEPTED,
+  mayHaveOnlyCopy,
+  withoutLostReplica,
+} from '../../storage/replica/lost-replica.ts'
 import { retiredReplicas } from '../../storage/replica/retirement.ts'
 import { restoreInProgress, withAdoptedCopies } from '../../storage/replica/snapshot-copies.ts'
 import { isUsedOn } from '../../storage/replica/unreachable-node.ts'
@@ -180,7 +191,7 @@ export function decideLoseNode(state: StateView, command: CommandOf<'LoseNode'>)
   refuseUnfencedWriter(state, name)
 
   notifyNodeDeleted(draft, `node/${name}`, name)
-  draft.put('node', name, { ...node, meta: { ...node.meta, deletionRequestedAt: stamp.now } })
+  draft.put('node', name, asLost(node, lost, stamp.now))
 
   const message = [
     'permanently lost',
@@ -190,6 +201,17 @@ export function decideLoseNode(state: StateView, command: CommandOf<'LoseNode'>)
 
   draft.event(lost.length > 0 ? 'Warning' : 'Normal', 'NodeLost', `node/${name}`, message)
   return draft.decision({ name, losses })
+}
+
+/** Marks the node for deletion, and records the consent to the loss of the `lost` data, if any. */
+function asLost(node: NodeRecord, lost: readonly string[], now: number): NodeRecord {
+  const marked = { ...node, meta: { ...node.meta, deletionRequestedAt: now } }
+  if (lost.length === 0) return marked
+
+  const consent = { type: DATA_LOSS_ACCEPTED, status: 'True', reason: 'Lost' } as const
+  const message = listNames(lost)
+  const conditions = setCondition(node.status.conditions, { ...consent, message }, now)
+  return { ...marked, status: { ...node.status, conditions } }
 }
 
 /**

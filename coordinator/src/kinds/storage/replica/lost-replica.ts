@@ -13,6 +13,9 @@ import { lostDisks, reinstate, retiredReplicas, withRetiredNode } from './retire
 import { findSoleCopy, withoutSoleCopy, withUnknownWriter } from './sole-copies.ts'
 import { findReplica, unlessEmpty, withStatus } from './status.ts'
 
+/** The condition of a node that is deleted as lost although it has the only copy of some data. */
+export const DATA_LOSS_ACCEPTED = 'DataLossAccepted'
+
 /** Whether the data replica may have acknowledged writes that no remaining disk has. */
 export function mayHaveOnlyCopy(state: StateView, volume: Volume, replica: Replica): boolean {
   const { discardingNode, soleCopies = [] } = volume.status
@@ -68,7 +71,7 @@ export function withoutLostReplica(
 
   volume = withLastDataReinstated(state, volume)
 
-  if (!mayHaveOnlyCopy(state, original, lost)) {
+  if (!mayHaveOnlyCopy(state, original, lost) || isDeletedWithoutConsent(state, node)) {
     return isRetired(original, lost) ? volume : withRetiredNode(volume, node)
   }
 
@@ -80,6 +83,13 @@ export function withoutLostReplica(
 
   const retiredNodes = unlessEmpty(comparable.map((replica) => replica.node))
   return withUnknownWriter(withStatus(withoutSoleCopy(volume, node), { retiredNodes }), now)
+}
+
+/** A lost node's replicas go in later transactions, and a doubt can arise before their turn. */
+function isDeletedWithoutConsent(state: StateView, name: string): boolean {
+  const node = state.nodes.get(name)
+  if (node?.meta.deletionRequestedAt === undefined) return false
+  return node.status.conditions.every(({ type }) => type !== DATA_LOSS_ACCEPTED)
 }
 
 /** A retired replica is the volume's data if no other has any. */
