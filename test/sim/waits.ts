@@ -22,9 +22,13 @@ export function mayHaveOnlyCopy(world: World, volume: Volume, node: string): boo
   const { retiredNodes = [], soleCopies = [] } = record.status
   if (soleCopies.some((grant) => grant.node === node && !grant.remote)) return true
 
-  // A writer's own disk has whatever it acknowledged, so no doubt remains.
+  // A writer's own disk has whatever it acknowledged, so no doubt remains. That does not cover what
+  // a diskless second primary of a Remote class may have sent elsewhere.
   const complete = completeReplicas(world, volume, node)
-  if (complete.some((other) => resourceOn(world, volume, other)?.role === 'Primary')) return false
+  const removesDoubt = (writer: string): boolean =>
+    resourceOn(world, volume, writer)?.role === 'Primary' &&
+    !soleCopies.some((one) => one.remote && one.node !== writer && isInRemoteClass(world, record))
+  if (complete.some(removesDoubt)) return false
 
   // DRBD 8.4 calls a disk that came up alone Consistent. It may have failed under this writer.
   const uid = contentUidOf(volume)
