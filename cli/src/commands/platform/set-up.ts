@@ -84,12 +84,15 @@ export async function setUpPlatform(
   }
 
   refuseFailures(problems)
+
+  // A dry run has printed the list by now, so it also serves to collect the files for --from.
+  const downloads = await fetchDownloads(session, plan.sources)
+  session.progress.clear()
   if (dryRun) return
 
   session.progress.plan(describePlatform(plan, servers, problems, noPaint))
   await requireConsent(session, 'Apply this plan?', options.yes)
 
-  const downloads = await fetchDownloads(session, plan.sources)
   if (isUpgrade) await upgradeNodes(session, plan, servers, downloads)
 
   // Tenants are kept from the rest of the nodes' subnet.

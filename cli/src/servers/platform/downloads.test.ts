@@ -47,3 +47,28 @@ it('accepts downloads from a mirror only if their checksums match, and downloads
   expect(requested).toEqual([PINS[0]!.url.replace('https:/', '')])
   expect(await readFile(file, 'utf8')).toBe('kubeadm')
 })
+
+it("asks the workstation's proxy, and names every file that it lacks", async () => {
+  const requested: string[] = []
+  await using proxy = createServer(({ url = '' }, response) => {
+    requested.push(url)
+    response.writeHead(404).end()
+  })
+  await once(proxy.listen(0, '127.0.0.1'), 'listening')
+
+  await using home = await mkdtempDisposable(join(tmpdir(), 'keelson-'))
+  const address = `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`
+  const terminal = {
+    homeDirectory: home.path,
+    env: { http_proxy: address },
+    signal: new AbortController().signal,
+  }
+
+  // Only a request to a proxy has the whole URL.
+  const mirror = `${address}/mirror`
+  const session = { terminal, progress: { show: () => undefined } } as unknown as Session
+  await expect(fetchDownloads(session, { mirror })).rejects.toMatchObject({
+    details: PINS.map(() => expect.stringMatching(/answers 404 .* check the mirror/)),
+  })
+  expect(requested).toEqual(PINS.map(({ url }) => url.replace('https:/', mirror)))
+})

@@ -2,6 +2,7 @@
 import { existsSync, globSync } from 'node:fs'
 import { mkdir, rename, rm, writeFile } from 'node:fs/promises'
 import { basename, join, resolve } from 'node:path'
+import { openUrl } from '@keelson/shared/download'
 import { errorChain, KeelsonError } from '@keelson/shared/errors'
 import { usageError } from '../../errors/index.ts'
 import { readText } from '../../files/index.ts'
@@ -72,7 +73,7 @@ export async function fetchDownloads(
       programs.push({ ...artifact, name, install: pin.install })
     } catch (error) {
       session.terminal.signal.throwIfAborted()
-      report.fail(name, `${errorChain(error)}; put ${pin.url} in the directory of --from`)
+      report.fail(name, `${errorChain(error)}; ${remedy(answers, pin)}`)
     }
   }
 
@@ -82,6 +83,11 @@ export async function fetchDownloads(
   const archives = globSync('images/*.tar', { cwd: directory })
   const images = await Promise.all(archives.map((path) => readArtifact(join(directory, path))))
   return { programs, images }
+}
+
+function remedy({ from, mirror }: DownloadAnswers, { url }: Pin): string {
+  if (from) return `put ${url} in the directory of --from`
+  return `check ${mirror ? 'the mirror' : 'the connection'} and https_proxy, or pass --from with the file`
 }
 
 async function verify(file: string, { sha256 }: Pin): Promise<Artifact> {
@@ -100,12 +106,11 @@ async function download({ terminal }: Session, pin: Pin): Promise<Artifact> {
   const cached = existsSync(file) ? await readArtifact(file) : undefined
   if (cached?.digest === pin.sha256) return cached
 
-  const { body, ok, status } = await fetch(pin.url, { signal: terminal.signal })
-  if (!ok || !body) throw new KeelsonError('UNAVAILABLE', `the server answered ${status}`)
+  await mkdir(cache, { recursive: true })
+  const body = await openUrl(new URL(pin.url), terminal.signal, terminal.env)
 
   const partial = `${file}.${process.pid}`
   try {
-    await mkdir(cache, { recursive: true })
     await writeFile(partial, body)
     const artifact = await verify(partial, pin)
     await rename(partial, file)

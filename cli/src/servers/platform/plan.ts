@@ -2,10 +2,19 @@
 import { type Column, describe, type Paint } from '../../output/index.ts'
 import { type Check, problemLines, type Report } from '../host/index.ts'
 import type { PlatformAnswers } from './answers.ts'
+import { PROGRAMS } from './layout.ts'
 import { KUBERNETES_VERSION } from './pins.ts'
 import type { PlatformMember, PlatformNode, PlatformPlan } from './survey.ts'
 
 const HIGHLY_AVAILABLE = 3
+
+const CHANGES = [
+  `install packages, and the programs of Kubernetes in ${PROGRAMS}`,
+  'restart the agent once; VMs keep running',
+  'forward IPv4, filter bridged frames, and add a firewall for pods',
+  'set vm.overcommit_memory=1, and reboot 10 s after a kernel panic or oops',
+  'give VMs and pods equal shares of busy CPUs',
+]
 
 /** The plan of an earlier run, if any node has one. */
 export function recordedPlatform(nodes: readonly PlatformNode[]): PlatformPlan | undefined {
@@ -113,6 +122,12 @@ export function describePlatform(
     ['Domain', plan.domain],
     ['Addresses', plan.addresses],
   ])
+
+  if (withoutWitness(nodes).some(({ survey }) => !survey.record)) {
+    to.line('On each new node:')
+    for (const change of CHANGES) to.line(`  - ${change}`)
+  }
+
   for (const line of problemLines(problems, 'warning')) to.line(`warning: ${line}`, 'warning')
   return to.text()
 }
