@@ -28,6 +28,7 @@ const TUNNELS = ['test/networks', TRANSIT_BENCH]
 /** Tests on the Kubernetes node with real pods. */
 const PODS = ['test/kubernetes/node']
 const POD_ISOLATION = 'test/kubernetes/pod-isolation'
+const LINUX_BRIDGES = 'test/kubernetes/linux-bridges'
 const TENANT_CLUSTER = 'test/kubernetes/operators/tenant-cluster'
 const DKMS = 'test/lab/scenarios/dkms'
 const TALOS_INIT = 'test/talos/init'
@@ -123,9 +124,9 @@ const INTEGRATION_TOOLS: readonly Tool[] = [
   [
     'busybox',
     'busybox-static',
-    [TALOS_GUEST, ...SWITCHES, ...PODS, POD_ISOLATION, DKMS, 'test/lab/uml'],
+    [TALOS_GUEST, ...SWITCHES, ...PODS, POD_ISOLATION, LINUX_BRIDGES, DKMS, 'test/lab/uml'],
   ],
-  ['nft', 'nftables', [...TUNNELS, POD_ISOLATION]],
+  ['nft', 'nftables', [...TUNNELS, POD_ISOLATION, LINUX_BRIDGES]],
   ['socat', 'socat', TUNNELS],
   ['wg', 'wireguard-tools', TUNNELS],
   ['wireguard-go', 'wireguard-go', TUNNELS],

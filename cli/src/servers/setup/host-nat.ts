@@ -123,6 +123,21 @@ export async function protectSubnets(host: RemoteHost, subnets: readonly string[
   await writeRules(host, extended)
 }
 
+/** Pairs each Linux bridge with itself, because nftables cannot compare two interfaces. */
+const BRIDGE_SET = 'set bridges { type ifname . ifname; flags dynamic; comment "pods"; }'
+
+function podRules(bridge: string): string[] {
+  return [
+    `iifname "${bridge}" accept`,
+    `oifname "${bridge}" accept`,
+    // For Services whose pod is on another node.
+    'ct status dnat accept',
+    // Kubernetes sends the frames of every Linux bridge here, also those of the operator's guests.
+    'meta iifkind "bridge" add @bridges { iifname . iifname }',
+    'iifname . oifname @bridges accept',
+  ]
+}
+
 /** Lets the NAT rules forward the traffic of the pods' bridge, or without one, no longer. */
 export async function forwardPodTraffic(
   host: RemoteHost,
@@ -136,10 +151,14 @@ export async function forwardPodTraffic(
     })
   }
 
-  // The last match is for Services whose pod is on another node.
-  const matches = bridge ? [`iifname "${bridge}"`, `oifname "${bridge}"`, 'ct status dnat'] : []
-  const added = matches.map((match) => `    ${match} accept comment "pods"\n`).join('')
-  const changed = rules.replace(/^.* comment "pods"\n/gm, '').replace(anchor, anchor + added)
+  let changed = rules.replace(/^.* comment "pods"(; \})?\n/gm, '')
+  if (bridge && changed.includes(anchor)) {
+    const added = podRules(bridge).map((rule) => `    ${rule} comment "pods"\n`)
+    changed = changed
+      .replace(anchor, anchor + added.join(''))
+      .replace(/^table inet keelson-nat \{\n/m, (start) => `${start}  ${BRIDGE_SET}\n`)
+  }
+
   if (changed === rules) return
 
   await host.run('PATH=$PATH:/usr/sbin nft -f -', { input: changed })
