@@ -19,6 +19,7 @@ import {
 } from './layout.ts'
 import { PAUSE_IMAGE } from './pins.ts'
 import { isControlNode } from './plan.ts'
+import { KUBELET_SETTINGS, sharingSettings } from './shared-resources.ts'
 import type { PlatformPlan, PlatformServer } from './survey.ts'
 
 const PACKAGES = ['curl', 'haproxy', 'ipset', 'iptables', 'nftables']
@@ -75,11 +76,12 @@ export async function prepareServer(
     `[ -d /proc/sys/net/bridge ] || modprobe br_netfilter
     nft -f ${CONFIG}/firewall.nft
     sysctl -q -p /etc/sysctl.d/keelson-kubernetes.conf
-    mkdir -p /etc/kubelet.conf.d
     systemctl enable -q ${WORKER_UNITS.join(' ')}
     cd ${CONFIG}
     cmp -s haproxy.cfg haproxy.loaded || systemctl try-restart keelson-kubernetes-proxy
     cp haproxy.cfg haproxy.loaded
+    cmp -s ${KUBELET_SETTINGS} kubelet.loaded || systemctl try-restart kubelet
+    cp ${KUBELET_SETTINGS} kubelet.loaded
     systemctl start keelson-kubernetes-firewall keelson-kubernetes-proxy containerd
     [ ! -e ${JOINED_MARK} ] || systemctl start kubelet`,
   )
@@ -136,6 +138,7 @@ async function writeSettings(
   firewall: string,
 ): Promise<void> {
   const files: Record<string, string> = {
+    ...sharingSettings(server.survey.cpus),
     [`${CONFIG}/containerd.toml`]: CONTAINERD,
     [`${CONFIG}/firewall.nft`]: firewall,
     [`${CONFIG}/guard.nft`]: renderFirewallGuard(plan),

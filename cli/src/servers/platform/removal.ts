@@ -15,6 +15,7 @@ import {
   WORKER_UNITS,
 } from './layout.ts'
 import { isControlNode } from './plan.ts'
+import { SHARING_FILES } from './shared-resources.ts'
 import { type PlatformPlan, type PlatformServer, writePlatformRecord } from './survey.ts'
 
 const POD_BRIDGE = POD_INTERFACES['kube-router']
@@ -44,7 +45,7 @@ export async function uninstallPlatform(server: PlatformServer, plan: PlatformPl
     stop keelson-kubernetes-pods.service
     systemctl kill --signal KILL containerd || true
     stop ${ALL_UNITS}
-    rm -f ${AGENT_CSI_DROP_IN}
+    rm -f ${AGENT_CSI_DROP_IN} ${SHARING_FILES.join(' ')}
     (cd ${UNITS} && rm -f ${ALL_UNITS})
     systemctl daemon-reload
     ! grep -qs csi-socket /proc/$(systemctl show -P MainPID keelson-agent)/cmdline || systemctl restart keelson-agent`,
