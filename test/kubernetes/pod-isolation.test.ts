@@ -148,6 +148,31 @@ it("a tenant's pod reaches DNS, the API server and the outside, but no server on
   expect(await ask(platform!, NFS)).not.toBe('')
 })
 
+it("a control plane node reaches a Sentinel's port on another node, and nothing else does", async () => {
+  const sentinel = await network.startPod('tenant-shop', 'sentinel', {
+    'app.kubernetes.io/part-of': 'redis-failover',
+    'app.kubernetes.io/component': 'sentinel',
+  })
+
+  listen(sentinel, 80, 26_379)
+  listen(db!, 26_379)
+  await network.lan.run('ip', 'route', 'add', POD_SUBNET, 'via', NODE)
+
+  const answers = async (source: string, { address }: Pod, port: number) =>
+    (await ask(network.lan, `${address}:${port}`, `bind=${source}`)) !== ''
+
+  const attempts = () =>
+    Promise.all([
+      answers(CONTROL_NODE, sentinel, 26_379),
+      answers(CONTROL_NODE, sentinel, 80),
+      answers(CONTROL_NODE, db!, 26_379),
+      answers(NAS, sentinel, 26_379),
+    ])
+
+  await expect.poll(attempts).toEqual([true, false, false, false])
+  await network.lan.run('ip', 'route', 'delete', POD_SUBNET)
+})
+
 it('no pod can ping the LAN, even without a policy', async () => {
   const pings = (address: string) =>
     platform!.run('busybox', 'ping', '-c1', '-W2', address).then(

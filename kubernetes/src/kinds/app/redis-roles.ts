@@ -6,10 +6,10 @@ import { connect } from 'node:net'
 import { ifFound } from '@keelson/shared/errors'
 import { keyOf, PODS } from '../../api-server/index.ts'
 import type { ControllerContext } from '../context.ts'
+import { SENTINEL_PORT } from '../tenant/index.ts'
 import type { Pod } from './causes.ts'
 
 const ROLE = 'redisfailovers-role'
-const SENTINEL_PORT = 26_379
 /** A majority of the app's three Sentinels. */
 const QUORUM = 2
 const TIMEOUT_MS = 2_000

@@ -21,6 +21,7 @@ export {
   GROUPS_CHECKED,
   limitLabel,
   NETWORK_POLICIES,
+  SENTINEL_PORT,
   servedPeers,
   TO_API_SERVER,
 } from './network.ts'

@@ -45,10 +45,10 @@ function reaches(from: string, to: string, pod: Labels = {}): boolean {
 
   return networkPolicies(seat(to)).some(({ object }) => {
     const { spec } = object as unknown as {
-      spec: { podSelector: Selector; ingress: { from: Record<string, Selector>[] }[] }
+      spec: { podSelector: Selector; ingress?: { from: Record<string, Selector>[] }[] }
     }
 
-    const peers = spec.ingress.flatMap((rule) => rule.from)
+    const peers = (spec.ingress ?? []).flatMap((rule) => rule.from)
     const isIn = ({ namespaceSelector, podSelector }: Record<string, Selector>) =>
       namespaceSelector ? selects(namespaceSelector, labels) : podSelector && from === to
 

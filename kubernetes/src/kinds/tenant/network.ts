@@ -75,11 +75,21 @@ const MONITORING: Selector = { matchLabels: { 'app.kubernetes.io/name': 'vminser
 /** Pods that publish what is for everybody. */
 const INGRESS: Selector = { matchLabels: { 'cozystack.io/service': 'ingress' } }
 
+/** The pods that the layer asks for the primary of a Redis app. */
+const SENTINEL_LABELS = {
+  'app.kubernetes.io/part-of': 'redis-failover',
+  'app.kubernetes.io/component': 'sentinel',
+}
+
+/** Their port. */
+export const SENTINEL_PORT = 26_379
+
 /** The standard NetworkPolicies that isolate a tenant. */
 export function networkPolicies({
   ancestors,
   groupLimits,
   namespace,
+  surroundings,
 }: ResolvedTenant): readonly InstallManifest[] {
   const named = { key: 'kubernetes.io/metadata.name', operator: 'In', values: ancestors }
   const platform = { key: tenantLabel(ROOT_NAMESPACE), operator: 'DoesNotExist' }
@@ -90,13 +100,21 @@ export function networkPolicies({
   ]
 
   const open = { matchExpressions: unrestrictedPods('ingress', groupLimits) }
-  const policy = (name: string, podSelector: object, from: readonly object[]): InstallManifest => ({
-    kind: NETWORK_POLICIES,
-    object: {
-      metadata: { name, namespace },
-      spec: { podSelector, policyTypes: ['Ingress'], ingress: [{ from }] },
-    },
-  })
+
+  function policy(
+    name: string,
+    podSelector: object,
+    from: readonly object[],
+    ports?: readonly object[],
+  ): InstallManifest {
+    // A rule without peers would admit everyone.
+    const rules = from.length > 0 && { ingress: [{ from, ...(ports && { ports }) }] }
+    const spec = { podSelector, policyTypes: ['Ingress'], ...rules }
+    return { kind: NETWORK_POLICIES, object: { metadata: { name, namespace }, spec } }
+  }
+
+  // `platform install` runs the layer beside the API servers, whose private addresses are not WORLD.
+  const layers = (surroundings?.apiServers ?? []).map(({ cidr }) => ({ ipBlock: { cidr } }))
 
   return [
     policy('tenant-open', open, [{ podSelector: {} }, ...WORLD]),
@@ -104,6 +122,9 @@ export function networkPolicies({
     policy('tenant-services', SERVICES, [below]),
     policy('tenant-monitoring', MONITORING, [below]),
     policy('tenant-ingress', INGRESS, [{ namespaceSelector: {} }]),
+    policy('tenant-sentinels', { matchLabels: SENTINEL_LABELS }, layers, [
+      { protocol: 'TCP', port: SENTINEL_PORT },
+    ]),
   ]
 }
 
