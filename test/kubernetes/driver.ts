@@ -116,6 +116,7 @@ export async function startPod(
   const deployment = await readFile(join(ROOT, 'deploy/kubernetes/csi/deployment.yaml'), 'utf8')
   const { containers } = parse(deployment).spec.template.spec
   const account = await layerKubeconfig(kubernetes)
+  const sidecars = await layerKubeconfig(kubernetes, 'keelson-csi-sidecars')
 
   const here = (text: string) =>
     text
@@ -131,7 +132,7 @@ export async function startPod(
 
     const [, program = ''] = /([^/]+):/.exec(image) ?? []
     const own = command?.[0]?.replace('/opt/keelson/', ROOT)
-    const given = own ? [] : [`--kubeconfig=${account}`, ...patience]
+    const given = own ? [] : [`--kubeconfig=${sidecars}`, ...patience]
     const container = startContainer({
       program: own ?? (await kubernetesProgram(program)),
       args: [...args.filter((arg) => !REPLICA_FLAGS.test(arg)).map(here), ...given],

@@ -12,6 +12,8 @@ import { applySnapshotKinds } from './driver.ts'
 
 const ROOT = fileURLToPath(new URL('../../deploy/kubernetes', import.meta.url))
 
+const SERVICE_ACCOUNT = 'system:serviceaccount:keelson-csi'
+
 // biome-ignore lint/suspicious/noExplicitAny: the API server says what is in them.
 type Manifest = any
 
@@ -68,6 +70,41 @@ describe('a cluster of three nodes', () => {
         '--timeout=5m',
       )
     }
+  })
+
+  it.each([
+    ['create persistentvolumes -A', true, true],
+    ['update leases -n keelson-csi', true, true],
+    ['get secrets -n tenant-shop', false, true],
+    ['create pods -n keelson-csi', false, true],
+    ['create deployments.apps -n tenant-shop', false, true],
+    ['create rolebindings -n tenant-shop', false, true],
+    ['patch nodes -A', false, true],
+    ['create pods --subresource=exec -n tenant-shop', false, false],
+    ['create serviceaccounts --subresource=token -n kube-system', false, false],
+    ['impersonate users -A', false, false],
+  ])('%s: for the sidecars %s, for the layer %s', async (action, ...expected) => {
+    const canDo = (account: string) =>
+      kubernetes
+        .kubectl('auth', 'can-i', ...action.split(' '), `--as=${SERVICE_ACCOUNT}:${account}`)
+        .then(
+          (answer) => answer.trim() === 'yes',
+          // For "no", kubectl fails without a complaint.
+          (error) => (error.message.endsWith(': ') ? false : Promise.reject(error)),
+        )
+
+    const accounts = ['keelson-csi-sidecars', 'keelson-kubernetes']
+    expect(await Promise.all(accounts.map(canDo))).toEqual(expected)
+  })
+
+  it("gives the layer's token to no sidecar", async () => {
+    const path = '/api/v1/namespaces/keelson-csi/pods'
+    const [{ spec }] = (await kubernetes.ask('GET', path)).body.items
+    const holders = spec.containers.filter(({ volumeMounts }: Manifest) =>
+      names(volumeMounts).some((name) => name.startsWith('kube-api-access')),
+    )
+
+    expect(names(holders)).toEqual(['keelson'])
   })
 })
 

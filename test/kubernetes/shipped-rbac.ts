@@ -16,14 +16,17 @@ export async function applyShippedRbac(kubernetes: Cluster): Promise<string> {
   return layerKubeconfig(kubernetes)
 }
 
-/** Writes a kubeconfig for the layer's ServiceAccount, which must exist, and returns its path. */
-export async function layerKubeconfig(kubernetes: Cluster): Promise<string> {
+/** Writes a kubeconfig for a shipped ServiceAccount, which must exist, and returns its path. */
+export async function layerKubeconfig(
+  kubernetes: Cluster,
+  account = 'keelson-kubernetes',
+): Promise<string> {
   const { directory, kubeconfig, kubectl } = kubernetes
   const config = JSON.parse(await readFile(kubeconfig, 'utf8'))
-  const token = await kubectl('create', 'token', 'keelson-kubernetes', NAMESPACE, '--duration=24h')
+  const token = await kubectl('create', 'token', account, NAMESPACE, '--duration=24h')
   config.users[0].user.token = token.trim()
 
-  const path = join(directory, 'account')
+  const path = join(directory, `${account}.kubeconfig`)
   await writeFile(path, JSON.stringify(config), { mode: 0o600 })
   return path
 }

@@ -119,6 +119,10 @@ spec:
           volumeMounts: &socket
             - name: socket
               mountPath: /run/csi
+            # Kubernetes then leaves out the token of the pod's account, which is the layer's.
+            - name: sidecar-token
+              mountPath: /var/run/secrets/kubernetes.io/serviceaccount
+              readOnly: true
         - name: attacher
           image: registry.k8s.io/sig-storage/csi-attacher:v4.12.0
           args:
@@ -172,6 +176,14 @@ spec:
       volumes:
         - name: socket
           emptyDir: {}
+        - name: sidecar-token
+          secret:
+            secretName: keelson-csi-sidecars
+            defaultMode: 0440
+            items:
+              - { key: ca.crt, path: ca.crt }
+              - { key: namespace, path: namespace }
+              - { key: token, path: token }
         # How to reach the coordinators, and as whom.
         - name: access
           secret:

@@ -9,6 +9,7 @@ resources:
   - rbac-layer.yaml
   - rbac-machines.yaml
   - rbac-tenants.yaml
+  - sidecar-token.yaml
   - deployment.yaml
   - disruption-budget.yaml
 images:

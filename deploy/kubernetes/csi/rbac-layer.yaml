@@ -49,3 +49,29 @@ subjects:
   - kind: ServiceAccount
     name: keelson-kubernetes
     namespace: keelson-csi
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: keelson-layer
+rules:
+  # The placeholder pods for the memory of libvirt VMs.
+  - apiGroups: [""]
+    resources: [pods]
+    verbs: [create, delete]
+  - apiGroups: [""]
+    resources: [pods/resize]
+    verbs: [patch]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: keelson-layer
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: Role
+  name: keelson-layer
+subjects:
+  - kind: ServiceAccount
+    name: keelson-kubernetes
+    namespace: keelson-csi

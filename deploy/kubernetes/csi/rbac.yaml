@@ -1,9 +1,15 @@
-# What the sidecars may do. Secrets are not among it.
+# The layer's account, which the other rbac files extend, and that of the sidecars.
 apiVersion: v1
 kind: ServiceAccount
 metadata:
   name: keelson-kubernetes
 ---
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: keelson-csi-sidecars
+---
+# What both may do. Secrets and pods are not among it.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -58,6 +64,9 @@ subjects:
   - kind: ServiceAccount
     name: keelson-kubernetes
     namespace: keelson-csi
+  - kind: ServiceAccount
+    name: keelson-csi-sidecars
+    namespace: keelson-csi
 ---
 # Storage capacity and the Leases for leader election are kept in the namespace.
 apiVersion: rbac.authorization.k8s.io/v1
@@ -68,13 +77,6 @@ rules:
   - apiGroups: [storage.k8s.io]
     resources: [csistoragecapacities]
     verbs: [get, list, watch, create, update, patch, delete]
-  # The placeholder pods for the memory of libvirt VMs.
-  - apiGroups: [""]
-    resources: [pods]
-    verbs: [create, delete]
-  - apiGroups: [""]
-    resources: [pods/resize]
-    verbs: [patch]
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
     verbs: [get, create, update]
@@ -90,4 +92,7 @@ roleRef:
 subjects:
   - kind: ServiceAccount
     name: keelson-kubernetes
+    namespace: keelson-csi
+  - kind: ServiceAccount
+    name: keelson-csi-sidecars
     namespace: keelson-csi

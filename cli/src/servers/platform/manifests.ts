@@ -13,10 +13,12 @@ const CSI = new URL('../../../../deploy/kubernetes/csi/', import.meta.url)
 const AGENT = new URL('../../../../deploy/kubernetes/agent/daemonset.yaml', import.meta.url)
 const KUBE_ROUTER = new URL('../../../../deploy/platform/kube-router.yaml', import.meta.url)
 const ACCOUNT = 'keelson-kubernetes'
+const SIDECAR_ACCOUNT = 'keelson-csi-sidecars'
 
 interface Container {
   readonly name: string
   readonly securityContext: object
+  readonly volumeMounts: readonly { readonly name: string }[]
 }
 
 async function readObjects(file: URL): Promise<KubeObject[]> {
@@ -101,11 +103,13 @@ async function controllerSidecars(): Promise<object> {
   const access = { runAsUser: 0, capabilities: { drop: ['ALL'], add: ['DAC_OVERRIDE'] } }
 
   return daemonSet('csi-controller', {
-    serviceAccountName: ACCOUNT,
+    serviceAccountName: SIDECAR_ACCOUNT,
     nodeSelector: { 'node-role.kubernetes.io/control-plane': '' },
     containers: sidecars.map((one) => ({
       ...one,
       securityContext: { ...one.securityContext, ...access },
+      // In a pod without the layer, they get a token that expires.
+      volumeMounts: one.volumeMounts.filter(({ name }) => name === 'socket'),
     })),
     volumes: [{ name: 'socket', hostPath: { path: '/run/keelson-csi', type: 'Directory' } }],
   })
