@@ -411,6 +411,11 @@ monitoring:
       expr: sum by (pod) (ClickHouseMetrics_MemoryTracking{$app})
       unit: bytes
 
+backups:
+  $if spec.backup.enabled:
+    schedule: ${spec.backup.schedule}
+    failure: ${failedRun(live.?backup.orValue({}))}
+
 show:
   version: ${release}
   storage: ${spec.shards * spec.replicas} × ${spec.size}

@@ -84,7 +84,7 @@ spec:
           type: string,
           maxLength: 200,
           default: "",
-          description: "Source directory in backup.destinationPath, such as ferretdb-shop-postgres.",
+          description: "Name of the source app's database, such as ferretdb-shop-postgres, or one of its archives.",
         }
       recoveryTime:
         {
@@ -118,7 +118,33 @@ values:
     && pod.metadata.?annotations[?"apps.keelson.io/quorum"].orValue("") == quorum
     && (!spec.backup.enabled
     || pod.spec.?initContainers.orValue([]).exists(c, c.name == "plugin-barman-cloud"))))}
+  growing: >-
+    ${instances.filter(one,
+    bytesOf(live[?"claim-" + one].?status.?capacity.?storage.orValue(spec.size)) < bytesOf(spec.size))}
+  isServing: >-
+    ${live.?database.?status.?conditions.orValue([]).exists(c, c.type == "Ready" && c.status == "True")
+    && live.database.status.?readyInstances.orValue(0) == spec.replicas && outdated.size() == 0}
   hasStore: ${spec.backup.enabled || spec.bootstrap.enabled}
+  existing: ${live.?existing.orValue({})}
+  archive: ${archiveName(existing, name + "-postgres", 17, uid)}
+  window: ${live.?store.?status.?serverRecoveryWindow[?archive].orValue({})}
+  bucket:
+    destinationPath: ${spec.backup.destinationPath}
+    endpointURL: ${given(spec.backup.endpointURL)}
+    s3Credentials:
+      accessKeyId: { name: "${name}-s3-creds", key: AWS_ACCESS_KEY_ID }
+      secretAccessKey: { name: "${name}-s3-creds", key: AWS_SECRET_ACCESS_KEY }
+  isSearching: ${spec.bootstrap.enabled && !("existing" in live)}
+  # A pod of an earlier request must not answer this one.
+  searchLabels:
+    apps.keelson.io/search: ${sha256(json([uid, spec.bootstrap, bucket])).substring(0, 32)}
+  search:
+    name: ${name}-search
+    labels: ${merged(labels, searchLabels)}
+    resources: ${sizing({}, "t1.micro")}
+    store: ${bucket}
+    oldName: ${spec.bootstrap.oldName}
+    recoveryTime: ${spec.bootstrap.recoveryTime}
   # The operator refuses reserved role names.
   lockedUsers: >-
     ${formerUsers.filter(user,
@@ -130,6 +156,11 @@ values:
 reads:
   $for one in instances:
     pod-${one}: { apiVersion: v1, kind: Pod, metadata: { name: "${one}" } }
+    claim-${one}: { apiVersion: v1, kind: PersistentVolumeClaim, metadata: { name: "${one}" } }
+  existing:
+    { apiVersion: postgresql.cnpg.io/v1, kind: Cluster, metadata: { name: "${name}-postgres" } }
+  $if isSearching:
+    searches: { apiVersion: v1, kind: Pod, metadata: { labels: "${searchLabels}" } }
 
 objects:
   credentials:
@@ -149,6 +180,9 @@ objects:
       stringData:
         username: ${user}
         password: ${given(settings.password).orValue(password(user))}
+
+  $if isSearching:
+    search: ${archiveSearch(search)}
 
   database:
     apiVersion: postgresql.cnpg.io/v1
@@ -205,12 +239,16 @@ objects:
           - name: ${spec.bootstrap.oldName}
             plugin:
               name: barman-cloud.cloudnative-pg.io
-              parameters: { barmanObjectName: "${name}", serverName: "${spec.bootstrap.oldName}" }
+              parameters:
+                barmanObjectName: ${name}
+                serverName: >-
+                  ${isSearching ? searchResult(live.searches).archive : existing.spec.?externalClusters[?0]
+                  .?plugin.?parameters.?serverName.orValue(spec.bootstrap.oldName)}
       $if spec.backup.enabled:
         plugins:
           - name: barman-cloud.cloudnative-pg.io
             isWALArchiver: true
-            parameters: { barmanObjectName: "${name}" }
+            parameters: { barmanObjectName: "${name}", serverName: "${archive}" }
 
   gateways:
     apiVersion: apps/v1
@@ -285,12 +323,7 @@ objects:
           env:
             - { name: AWS_REQUEST_CHECKSUM_CALCULATION, value: when_required }
             - { name: AWS_RESPONSE_CHECKSUM_VALIDATION, value: when_required }
-        configuration:
-          destinationPath: ${spec.backup.destinationPath}
-          endpointURL: ${given(spec.backup.endpointURL)}
-          s3Credentials:
-            accessKeyId: { name: "${name}-s3-creds", key: AWS_ACCESS_KEY_ID }
-            secretAccessKey: { name: "${name}-s3-creds", key: AWS_SECRET_ACCESS_KEY }
+        configuration: ${bucket}
 
   $if spec.backup.enabled && spec.backup.schedule != "":
     schedule:
@@ -305,20 +338,31 @@ objects:
         method: plugin
         pluginConfiguration: { name: barman-cloud.cloudnative-pg.io }
 
+  # Nothing can be restored without a base backup.
+  $if spec.backup.enabled && isServing && !("lastSuccessfulBackupTime" in window):
+    firstBackup:
+      apiVersion: postgresql.cnpg.io/v1
+      kind: Backup
+      metadata: { name: "${archive}-first" }
+      spec:
+        cluster: { name: "${name}-postgres" }
+        method: plugin
+        pluginConfiguration: { name: barman-cloud.cloudnative-pg.io }
+
 ready: >-
-  live.database.status.conditions.exists(c, c.type == "Ready" && c.status == "True") &&
-  live.database.status.readyInstances == spec.replicas && pendingUsers.size() == 0 &&
-  live.gateways.status.readyReplicas == spec.replicas && outdated.size() == 0
+  isServing && growing.size() == 0 && pendingUsers.size() == 0 &&
+  live.gateways.status.readyReplicas == spec.replicas
 progress: >-
   ${live.?database.?status.?readyInstances.orValue(0)} of ${spec.replicas} databases and
   ${live.?gateways.?status.?readyReplicas.orValue(0)} of ${spec.replicas} servers are ready${
-  outdated.size() > 0 ? "; waiting for pod " + outdated[0] : ""}
+  isSearching ? "; searching the backups of " + spec.bootstrap.oldName
+  : outdated.size() > 0 ? "; waiting for pod " + outdated[0]
+  : growing.size() > 0 ? "; volume " + growing[0] + " is growing" : ""}
 
-warnings:
-  - $for condition in live.?database.?status.?conditions.orValue([]):
-      - $if condition.type in ["ContinuousArchiving", "LastBackupSucceeded"]:
-          - $if spec.backup.enabled && condition.reason.contains("Fail"):
-              - "backups fail: ${condition.message}"
+backups:
+  $if spec.backup.enabled:
+    schedule: ${spec.backup.schedule}
+    failure: ${archiveFailure(existing)}
 
 monitoring:
   job: ${tenant}/${name}-postgres
@@ -353,9 +397,10 @@ monitoring:
 show:
   version: ${release}
   storage: ${spec.replicas} × ${spec.size}
-  lastBackup: >-
-    ${live.?store.?status.?serverRecoveryWindow[?name + "-postgres"].?lastSuccessfulBackupTime
-    .orValue("")}
+  $if spec.backup.enabled:
+    archive: ${archive}
+    lastBackup: ${window.?lastSuccessfulBackupTime.orValue("")}
+    recoverableSince: ${window.?firstRecoverabilityPoint.orValue("")}
   secrets: ["${name}-credentials"]
   services:
     - ${name}

@@ -447,6 +447,11 @@ monitoring:
       expr: sum by (instance) (rate(mysql_global_status_slow_queries{$app}[5m]))
       unit: ops
 
+backups:
+  $if spec.backup.enabled:
+    schedule: ${spec.backup.schedule}
+    failure: ${failedRun(live.?backupRuns.orValue({}))}
+
 show:
   version: ${releases[spec.version]}
   storage: ${spec.replicas} × ${spec.size}

@@ -151,7 +151,7 @@ spec:
           type: string,
           maxLength: 200,
           default: "",
-          description: Backup directory of the source app if it differs from oldName.,
+          description: Archive to restore; empty chooses among those of oldName by recoveryTime.,
         }
       recoveryTime:
         {
@@ -174,6 +174,7 @@ rules:
     message: bootstrap.oldName is missing
 
 values:
+  existing: ${live.?existing.orValue({})}
   sizes: ${sizing(spec.resources, spec.resourcesPreset)}
   quorum: ${spec.quorum.minSyncReplicas}-${spec.quorum.maxSyncReplicas}
   instances: ${live.?cluster.?status.?instanceNames.orValue([])}
@@ -185,21 +186,76 @@ values:
     && pod.metadata.?annotations[?"apps.keelson.io/quorum"].orValue("") == quorum
     && (!spec.backup.enabled
     || pod.spec.?initContainers.orValue([]).exists(c, c.name == "plugin-barman-cloud"))))}
+  growing: >-
+    ${instances.filter(one,
+    bytesOf(live[?"claim-" + one].?status.?capacity.?storage.orValue(spec.size)) < bytesOf(spec.size))}
   releases:
     trixie: { v18: "18.7", v17: "17.12", v16: "16.16", v15: "15.19", v14: "14.24", v13: "13.22" }
     # The last builds for Debian 11.
     bullseye: { v18: "18.6", v17: "17.11", v16: "16.15", v15: "15.19", v14: "14.24", v13: "13.22" }
   # Another Debian release sorts text differently, so a database changes it only on request.
-  base: >-
-    ${spec.baseImage == "trixie" || live.?cluster.?spec.?imageName.orValue("-trixie").contains("-trixie")
-    ? "trixie" : "bullseye"}
+  isOnBullseye: ${!existing.?spec.?imageName.orValue("-trixie").contains("-trixie")}
+  base: '${isOnBullseye && spec.baseImage != "trixie" ? "bullseye" : "trixie"}'
   hasBullseyePods: >-
     ${instances.exists(one, live[?"pod-" + one].?spec.?containers.orValue([]).exists(c,
     c.name == "postgres" && !c.?image.orValue("").contains("-trixie")))}
   phase: ${live.?cluster.?status.?phase.orValue("")}
-  old: ${spec.bootstrap.oldName}
+
+  # The major versions of the spec, of the Cluster's image and of its data.
+  wanted: ${int(spec.version.substring(1))}
+  applied: "${imageMajor(existing) > 0 ? imageMajor(existing) : wanted}"
+  stored: ${int(existing.?status.?pgDataImageInfo.?majorVersion.orValue(applied))}
+  # Going back deletes the failed Job, so the annotation keeps the upgrade from starting again.
+  hasUpgradeFailed: >-
+    ${wanted > stored
+    && (existing.?metadata.?annotations[?"apps.keelson.io/failed-upgrade"].orValue("") == spec.version
+    || live.?upgrades.?items.orValue([]).exists(job, job.?status.?failed.orValue(0) > 0))}
+  # The servers are backed up and then stopped, so that the old archive gets their last WAL.
+  isPreparing: ${wanted > applied && spec.backup.enabled && !hasUpgradeFailed}
+  upgradeBackup: ${live.?earlierBackup.?status.orValue({})}
+  isBackedUp: ${isPreparing && upgradeBackup.?phase.orValue("") == "completed"}
+  isStopped: >-
+    ${isBackedUp && existing.status.conditions.exists(c,
+    c.type == "cnpg.io/hibernation" && c.status == "True")}
+  major: "${hasUpgradeFailed ? stored : isPreparing && !isStopped ? applied : wanted}"
+  image: ghcr.io/cloudnative-pg/postgresql:${releases[base]["v" + string(major)]}-standard-${base}
+
+  archive: ${archiveName(existing, name, major, uid)}
+  window: ${live.?store.?status.?serverRecoveryWindow[?archive].orValue({})}
   keys: ${given(spec.backup.s3CredentialsSecret.name).orValue(name + "-s3-creds")}
-  image: ghcr.io/cloudnative-pg/postgresql:${releases[base][spec.version]}-standard-${base}
+  bucket:
+    destinationPath: ${spec.backup.destinationPath}
+    endpointURL: ${given(spec.backup.endpointURL)}
+    $if spec.backup.endpointCA.name != "":
+      endpointCA:
+        name: ${spec.backup.endpointCA.name}
+        key: ${given(spec.backup.endpointCA.key).orValue("ca.crt")}
+    s3Credentials:
+      accessKeyId:
+        name: ${keys}
+        key: ${given(spec.backup.s3CredentialsSecret.accessKeyIDKey).orValue("AWS_ACCESS_KEY_ID")}
+      secretAccessKey:
+        name: ${keys}
+        key: >-
+          ${given(spec.backup.s3CredentialsSecret.secretAccessKeyKey).orValue("AWS_SECRET_ACCESS_KEY")}
+  backupSpec:
+    cluster: { name: "${name}" }
+    method: plugin
+    pluginConfiguration: { name: barman-cloud.cloudnative-pg.io }
+  old: ${spec.bootstrap.oldName}
+  isSearching: ${spec.bootstrap.enabled && spec.bootstrap.serverName == "" && !("existing" in live)}
+  # A pod of an earlier request must not answer this one.
+  searchLabels:
+    apps.keelson.io/search: ${sha256(json([uid, spec.bootstrap, spec.version, bucket])).substring(0, 32)}
+  search:
+    name: ${name}-search
+    labels: ${merged(labels, searchLabels)}
+    resources: ${sizing({}, "t1.micro")}
+    store: ${bucket}
+    oldName: ${old}
+    recoveryTime: ${spec.bootstrap.recoveryTime}
+    version: ${spec.version}
+
   groups: ${spec.databases.map(d, d + "_admin") + spec.databases.map(d, d + "_readonly")}
   # The operator refuses reserved and duplicate role names.
   lockedUsers: >-
@@ -215,8 +271,10 @@ values:
     live.?cluster.?status.?managedRolesStatus.?passwordStatus[?user].?resourceVersion.orValue(""))}
   pendingDatabases: >-
     ${spec.databases.filter(d, !live[?"database-" + d].?status.?applied.orValue(false))}
-  lastBackup: >-
-    ${live.?store.?status.?serverRecoveryWindow[?name].?lastSuccessfulBackupTime.orValue("")}
+  # The plugin can take half an hour to record a backup in the ObjectStore.
+  firstBackupEnd: >-
+    ${live.?firstBackup.?status.?phase.orValue("") == "completed"
+    ? live.firstBackup.status.?stoppedAt.orValue("") : ""}
   isServing: >-
     ${live.?cluster.?status.?conditions.orValue([]).exists(c, c.type == "Ready" && c.status == "True")
     && live.cluster.status.?readyInstances.orValue(0) == spec.replicas
@@ -388,8 +446,29 @@ values:
 reads:
   $for one in instances:
     pod-${one}: { apiVersion: v1, kind: Pod, metadata: { name: "${one}" } }
+    claim-${one}: { apiVersion: v1, kind: PersistentVolumeClaim, metadata: { name: "${one}" } }
   operatorCa: { apiVersion: v1, kind: Secret, metadata: { name: "${name}-ca" } }
   earlierGrants: { apiVersion: batch/v1, kind: Job, metadata: { name: "${name}-grants" } }
+  existing: { apiVersion: postgresql.cnpg.io/v1, kind: Cluster, metadata: { name: "${name}" } }
+  $if applied > stored:
+    upgrades:
+      apiVersion: batch/v1
+      kind: Job
+      metadata: { labels: { cnpg.io/cluster: "${name}", cnpg.io/jobRole: major-upgrade } }
+  $if isPreparing:
+    earlierBackup:
+      apiVersion: postgresql.cnpg.io/v1
+      kind: Backup
+      metadata: { name: "${name}-before-${spec.version}" }
+  $if isSearching:
+    searches: { apiVersion: v1, kind: Pod, metadata: { labels: "${searchLabels}" } }
+
+refusals:
+  - $if wanted < stored: >-
+      the data is from PostgreSQL ${stored}, and cannot be downgraded: set version to v${stored}
+  - $if wanted > stored && wanted < 16: a major upgrade needs the version v16 or later
+  - $if wanted > stored && isOnBullseye && base == "trixie": >-
+      version and baseImage cannot change together: set one of them back
 
 objects:
   credentials:
@@ -410,10 +489,17 @@ objects:
         username: ${user}
         password: ${settings.?password.orValue(password(user))}
 
+  $if isSearching:
+    search: ${archiveSearch(search)}
+
   cluster:
     apiVersion: postgresql.cnpg.io/v1
     kind: Cluster
-    metadata: { name: "${name}" }
+    metadata:
+      name: ${name}
+      annotations:
+        $if isBackedUp && !isStopped: { cnpg.io/hibernation: "on" }
+        $if hasUpgradeFailed: { apps.keelson.io/failed-upgrade: "${spec.version}" }
     spec:
       instances: ${spec.replicas}
       imageName: ${image}
@@ -461,12 +547,14 @@ objects:
               name: barman-cloud.cloudnative-pg.io
               parameters:
                 barmanObjectName: ${name}
-                serverName: ${given(spec.bootstrap.serverName).orValue(old)}
+                serverName: >-
+                  ${isSearching ? searchResult(live.searches).archive : given(spec.bootstrap.serverName)
+                  .or(existing.?spec.?externalClusters[?0].?plugin.?parameters.?serverName).orValue(old)}
       $if spec.backup.enabled:
         plugins:
           - name: barman-cloud.cloudnative-pg.io
             isWALArchiver: true
-            parameters: { barmanObjectName: "${name}" }
+            parameters: { barmanObjectName: "${name}", serverName: "${archive}" }
 
   # The operator's own Secret has the private key, too.
   ca:
@@ -574,23 +662,7 @@ objects:
           env:
             - { name: AWS_REQUEST_CHECKSUM_CALCULATION, value: when_required }
             - { name: AWS_RESPONSE_CHECKSUM_VALIDATION, value: when_required }
-        configuration:
-          destinationPath: ${spec.backup.destinationPath}
-          endpointURL: ${given(spec.backup.endpointURL)}
-          $if spec.backup.endpointCA.name != "":
-            endpointCA:
-              name: ${spec.backup.endpointCA.name}
-              key: ${given(spec.backup.endpointCA.key).orValue("ca.crt")}
-          s3Credentials:
-            accessKeyId:
-              name: ${keys}
-              key: >-
-                ${given(spec.backup.s3CredentialsSecret.accessKeyIDKey).orValue("AWS_ACCESS_KEY_ID")}
-            secretAccessKey:
-              name: ${keys}
-              key: >-
-                ${given(spec.backup.s3CredentialsSecret.secretAccessKeyKey)
-                .orValue("AWS_SECRET_ACCESS_KEY")}
+        configuration: ${bucket}
 
   $if spec.backup.enabled && spec.backup.schedule != "":
     schedule:
@@ -604,24 +676,38 @@ objects:
         backupOwnerReference: cluster
         method: plugin
         pluginConfiguration: { name: barman-cloud.cloudnative-pg.io }
-    # Nothing can be restored without a base backup. One that starts before the servers restart with
-    # the plugin fails.
-    $if isServing && lastBackup == "":
-      firstBackup:
-        apiVersion: postgresql.cnpg.io/v1
-        kind: Backup
-        metadata: { name: "${name}-first" }
-        spec:
-          cluster: { name: "${name}" }
-          method: plugin
-          pluginConfiguration: { name: barman-cloud.cloudnative-pg.io }
 
-ready: isServing && pendingUsers.size() == 0 && pendingDatabases.size() == 0
+  # Nothing can be restored without a base backup. One that starts before the servers restart with
+  # the plugin fails.
+  $if spec.backup.enabled && isServing && !("lastSuccessfulBackupTime" in window):
+    firstBackup:
+      apiVersion: postgresql.cnpg.io/v1
+      kind: Backup
+      metadata: { name: "${archive}-first" }
+      spec: ${backupSpec}
+  $if isPreparing && (isServing || "earlierBackup" in live):
+    upgradeBackup:
+      apiVersion: postgresql.cnpg.io/v1
+      kind: Backup
+      metadata: { name: "${name}-before-${spec.version}" }
+      spec: ${backupSpec}
+
+ready: >-
+  isServing && major == wanted && growing.size() == 0 && pendingUsers.size() == 0
+  && pendingDatabases.size() == 0
 progress: >-
   ${live.?cluster.?status.?readyInstances.orValue(0)} of ${spec.replicas} servers are ready${
   phase in ["", "Cluster in healthy state"] ? "" : ": " + phase}${
-  outdated.size() > 0 ? "; waiting for pod " + outdated[0]
+  isSearching ? "; searching the backups of " + old
+  : hasUpgradeFailed ? "; the upgrade has failed, and the data stays on v" + string(stored)
+  + ": set version back, and raise it again once the cause is fixed"
+  : isBackedUp ? "; stopping the servers for the upgrade"
+  : isPreparing && "error" in upgradeBackup ? "; the backup before the upgrade has failed: "
+  + upgradeBackup.error + "; set version back, and raise it again once backups work"
+  : isPreparing ? "; taking a backup before the upgrade"
+  : outdated.size() > 0 ? "; waiting for pod " + outdated[0]
   : !isServing ? ""
+  : growing.size() > 0 ? "; volume " + growing[0] + " is growing"
   : pendingDatabases.size() > 0 ? "; database " + pendingDatabases[0] + ": "
   + live[?"database-" + pendingDatabases[0]].?status.?message.orValue("being created")
   : pendingUsers.size() > 0 ? "; user " + pendingUsers[0] + " is being updated" : ""}
@@ -632,10 +718,11 @@ warnings:
   - $if (spec.baseImage != "" || spec.bootstrap.enabled) && "earlierGrants" in live:
       - $if live.earlierGrants.?status.?succeeded.orValue(0) == 0:
           - "the Job ${name}-grants, which rebuilds indexes after a change of the base image, has not finished"
-  - $for condition in live.?cluster.?status.?conditions.orValue([]):
-      - $if condition.type in ["ContinuousArchiving", "LastBackupSucceeded"]:
-          - $if spec.backup.enabled && condition.reason.contains("Fail"):
-              - "backups fail: ${condition.message}"
+
+backups:
+  $if spec.backup.enabled:
+    schedule: ${spec.backup.schedule}
+    failure: ${archiveFailure(existing)}
 
 monitoring:
   job: ${tenant}/${name}
@@ -670,10 +757,10 @@ monitoring:
 show:
   version: '${live.?cluster.?status.?image.orValue(":").split(":")[1].split("-")[0]}'
   storage: ${spec.replicas} × ${spec.size}
-  # The plugin can take half an hour to record a backup in the ObjectStore.
-  lastBackup: >-
-    ${lastBackup == "" && live.?firstBackup.?status.?phase.orValue("") == "completed"
-    ? live.firstBackup.status.?stoppedAt.orValue("") : lastBackup}
+  $if spec.backup.enabled:
+    archive: ${archive}
+    lastBackup: ${window.?lastSuccessfulBackupTime.orValue(firstBackupEnd)}
+    recoverableSince: ${window.?firstRecoverabilityPoint.orValue(firstBackupEnd)}
   secrets: ["${name}-credentials", "${name}.tenant-ca"]
   services:
     - ${name}-r

@@ -12,7 +12,8 @@ const postgres = loadApp(readFileSync(FILE, 'utf8'), FILE)
 /** `tag` is that of the existing Cluster, and `podTag` that of its server. */
 function render(spec: Record<string, string>, tag?: string, podTag = tag): Rendered {
   const existing = {
-    cluster: { spec: { imageName: `postgresql:${tag}` }, status: { instanceNames: ['a-1'] } },
+    existing: { spec: { imageName: `postgresql:${tag}` } },
+    cluster: { status: { instanceNames: ['a-1'] } },
     'pod-a-1': { spec: { containers: [{ name: 'postgres', image: `postgresql:${podTag}` }] } },
     earlierGrants: { status: { succeeded: 1 } },
   }

@@ -1,4 +1,4 @@
-/** A managed app that stays unready becomes a finding. */
+/** A managed app that stays unready, or whose backups fail, becomes a finding. */
 import { PassThrough } from 'node:stream'
 import { AppServiceService, ListAppsResponse } from '@keelson/shared/api'
 import type { CallContext } from '@keelson/shared/grpc'
@@ -65,5 +65,34 @@ it('reports a blocked app after 2 minutes and a slow one after 30, until they ar
   expect(await findingsAfter(1)).toMatchObject([{ summary: '2 apps are not ready' }])
 
   connectLayer(cluster, [app(cluster, 'db', 'READY', 60)])
+  expect(await findingsAfter(1)).toEqual([])
+})
+
+it('reports a ready app whose backups have failed for 10 minutes, until they work', async () => {
+  await using cluster = await startCluster({ nodeCount: 1 })
+
+  function appWith(status: string): object {
+    const lastTransitionAt = new Date(cluster.clock.now() - 9.5 * 60_000).toISOString()
+    const message = 'backups fail: denied'
+    const conditions = [{ type: 'BackupsFailing', status, message, lastTransitionAt }]
+    return { ...app(cluster, 'db', 'READY', 60), status: { phase: 'APP_PHASE_READY', conditions } }
+  }
+
+  async function findingsAfter(seconds: number): Promise<readonly object[]> {
+    await cluster.wait(seconds)
+    return (await cluster.findings()).filter(({ reason }) => reason.startsWith('App'))
+  }
+
+  const disconnect = connectLayer(cluster, [appWith('CONDITION_STATUS_TRUE')])
+  expect(await findingsAfter(10)).toEqual([])
+  expect(await findingsAfter(30)).toMatchObject([
+    {
+      summary: 'App tenant-shop/Postgres/db is not being backed up',
+      effect: 'backups fail: denied',
+    },
+  ])
+
+  await disconnect()
+  connectLayer(cluster, [appWith('CONDITION_STATUS_FALSE')])
   expect(await findingsAfter(1)).toEqual([])
 })

@@ -7,7 +7,7 @@ import type { Term } from './term.ts'
 
 /** The list that the cluster status, the metrics and notifications share. */
 export function collectFindings(
-  { archive, controllers, dispatcher, isScraped, layers, pipeline, unreadyApps, whole }: Term,
+  { archive, controllers, dispatcher, isScraped, layers, pipeline, troubledApps, whole }: Term,
   store: StoreStatus,
   times: { readonly now: number; readonly caExpiresAt: number },
 ): readonly Finding[] {
@@ -20,7 +20,7 @@ export function collectFindings(
     ...times,
     members,
     archive: archive?.status(),
-    unreadyApps,
+    troubledApps,
     isScraped: isScraped?.(),
     layerAbsentSince: layers.absentSince?.(),
     missingCoordinators: missing,

@@ -14,7 +14,7 @@ import type { StateView } from '../state/index.ts'
 import type { Pipeline } from '../store/commit/index.ts'
 import type { Store } from '../store/index.ts'
 import type { AuditLog } from '../telemetry/audit/index.ts'
-import type { UnreadyApp } from '../telemetry/findings/index.ts'
+import type { TroubledApp } from '../telemetry/findings/index.ts'
 import type { LayerConnections } from './kubernetes-client/index.ts'
 
 /** Everything of one term. */
@@ -35,7 +35,7 @@ export interface Term {
   /** Requests that the rate limit has delayed or refused, by tenant. Absent on a standby. */
   readonly rateLimited?: Map<string, number>
   /** By ID, as `apps/monitor.ts` last saw them. Absent on a standby. */
-  readonly unreadyApps?: Map<string, UnreadyApp>
+  readonly troubledApps?: Map<string, TroubledApp>
   /** Whether a monitoring system reads the metrics. Absent on a standby. */
   readonly isScraped?: (() => boolean) | undefined
   /** When it began to serve. */

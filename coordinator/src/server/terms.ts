@@ -350,7 +350,7 @@ async function startTerm(
       audit,
       clock,
       rateLimited: new Map(),
-      unreadyApps: new Map(),
+      troubledApps: new Map(),
       isScraped: options.isScraped,
       store,
       pipeline,

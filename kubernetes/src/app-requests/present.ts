@@ -13,6 +13,8 @@ export type AppResource = AppObject & {
     readonly version?: string
     readonly storage?: string
     readonly lastBackup?: string
+    readonly archive?: string
+    readonly recoverableSince?: string
     readonly secrets?: readonly string[]
     readonly services?: readonly string[]
     readonly objects?: readonly { readonly kind: string; readonly name: string }[]
@@ -90,6 +92,8 @@ export function presentAppSummary(
       version: status.version ?? '',
       storage: status.storage ?? '',
       lastBackupAt: timeOf(status.lastBackup),
+      archive: status.archive,
+      recoverableSince: timeOf(status.recoverableSince),
       endpoints: (status.services ?? []).map((service) => hostOf(service, namespace)),
       testStatus: testStatus || undefined,
       secrets: [...(status.secrets ?? [])],

@@ -129,13 +129,20 @@ it("renders Kafka for the installed CRD version, and keeps a running cluster's m
 
 it("bootstraps Postgres from another app's backups, and reports the last backup time", () => {
   const backup = { enabled: true, destinationPath: 's3://backups/shop' }
-  const bootstrap = { enabled: true, oldName: 'postgres-old' }
-  const window = { 'postgres-a': { lastSuccessfulBackupTime: '2030-01-31T02:00:00Z' } }
-  const live = { store: { status: { serverRecoveryWindow: window } } }
+  const bootstrap = { enabled: true, oldName: 'postgres-old', serverName: 'postgres-old' }
   const spec = { backup, bootstrap }
+  const { archive } = postgres.render(instanceOf(postgres, { spec })).glance
+  const times = {
+    firstRecoverabilityPoint: '2030-01-01T02:00:00Z',
+    lastSuccessfulBackupTime: '2030-01-31T02:00:00Z',
+  }
+
+  const live = { store: { status: { serverRecoveryWindow: { [archive]: times } } } }
   const { glance, objects } = postgres.render(instanceOf(postgres, { spec, live }))
   expect(glance).toEqual({
+    archive,
     lastBackup: '2030-01-31T02:00:00Z',
+    recoverableSince: '2030-01-01T02:00:00Z',
     neededBy: '',
     storage: '2 × 10Gi',
     version: '',
@@ -146,6 +153,32 @@ it("bootstraps Postgres from another app's backups, and reports the last backup 
       externalClusters: [{ plugin: { parameters: { serverName: 'postgres-old' } } }],
     },
   })
+})
+
+it("no definition looks at the spec of its own object, of which the layer keeps only a core kind's", () => {
+  for (const file of readdirSync(new URL('../../../bundles/apps/', import.meta.url))) {
+    const text = readFileSync(new URL(`../../../bundles/apps/${file}`, import.meta.url), 'utf8')
+    const app = appOf(file)
+    const seen = [...text.matchAll(/\blive\.\??(\w+)\.\??spec\b/g)].map(([, id]) => id!)
+    const { objects } = app.render(instanceOf(app))
+    const read = app.reads(instanceOf(app))
+    const isTrimmed = (id: string) => !read[id] && (objects.get(id)?.apiVersion ?? 'v1') !== 'v1'
+    expect(seen.filter(isTrimmed), file).toEqual([])
+  }
+})
+
+it.each(['mariadb.yaml', 'clickhouse.yaml'])('%s reports a backup run that has failed', (file) => {
+  const app = appOf(file)
+
+  const failureWith = (status: object) => {
+    const live = { backup: { status }, backupRuns: { status } }
+    return app.render(instanceOf(app, { live })).backups?.failure
+  }
+
+  const lastScheduleTime = '2030-01-31T02:00:00Z'
+  expect(failureWith({ lastScheduleTime })).toContain(lastScheduleTime)
+  expect(failureWith({ lastScheduleTime, active: [{}] })).toBe('')
+  expect(failureWith({ lastScheduleTime, lastSuccessfulTime: '2030-01-31T02:05:00Z' })).toBe('')
 })
 
 it('a MariaDB app adopts the PVCs that its operator has created, and creates none itself', () => {

@@ -28,6 +28,8 @@ export interface AppObject {
 export interface Instance {
   readonly name: string
   readonly namespace: string
+  /** Tells the app from earlier ones of its name; absent before it is created. */
+  readonly uid?: string | undefined
   readonly spec: Readonly<Record<string, unknown>>
   /** What it became and reads, as the API server has it, by the names that its file gives them. */
   readonly live: Readonly<Record<string, unknown>>
@@ -59,12 +61,31 @@ export interface Rendered {
   /** Names of what its users may see. */
   readonly secrets: readonly string[]
   readonly services: readonly string[]
+  /** Absent unless the app backs itself up. */
+  readonly backups: AppBackups | undefined
   /** What else is to be known at a glance; each may be empty. */
   readonly glance: Readonly<Record<AppRuntimeSummary, string>>
 }
 
+/** The section `backups` of a definition. */
+export interface AppBackups {
+  /** In cron format; may be empty. */
+  readonly schedule: string
+  /** Why the last attempt failed; empty if it did not. */
+  readonly failure: string
+}
+
+const SUMMARIES = [
+  'archive',
+  'lastBackup',
+  'neededBy',
+  'recoverableSince',
+  'storage',
+  'version',
+] as const
+
 /** The status fields that a definition gives as text. */
-export type AppRuntimeSummary = 'lastBackup' | 'neededBy' | 'storage' | 'version'
+export type AppRuntimeSummary = (typeof SUMMARIES)[number]
 
 /** The objects of one kind in the app's namespace that have all these labels. */
 export interface Selection extends Pick<AppObject, 'apiVersion' | 'kind'> {
@@ -110,6 +131,7 @@ const OPTIONAL = [
   'progress',
   'show',
   'warnings',
+  'backups',
   'monitoring',
   'cleanup',
   'example',
@@ -126,6 +148,7 @@ const COMMON: VariableTypes = {
   formerUsers: 'list<string>',
   live: 'map<string, dyn>',
   platform: 'map<string, dyn>',
+  uid: 'string',
 }
 
 const OPTIONS = { homogeneousAggregateLiterals: false, enableOptionalTypes: true } as const
@@ -192,6 +215,7 @@ function build(source: Source, mistakes: YamlDiagnostic[]): App {
   const progress = templates.tree(source.progress ?? '', ['progress'], types)
   const show = templates.tree(source.show ?? {}, ['show'], types)
   const warnings = templates.tree(source.warnings ?? [], ['warnings'], types)
+  const backups = templates.tree(source.backups ?? {}, ['backups'], types)
   const monitoring = templates.tree(source.monitoring, ['monitoring'], types)
   const cleanup = templates.tree(source.cleanup ?? [], ['cleanup'], IDENTITY)
   mistakes.push(...templates.mistakes)
@@ -207,7 +231,7 @@ function build(source: Source, mistakes: YamlDiagnostic[]): App {
   })
 
   function variablesOf(instance: Instance): Variables {
-    const { live, passwords, platform = {}, previousUsers = [], spec } = instance
+    const { live, passwords, platform = {}, previousUsers = [], spec, uid = '' } = instance
     keyring = createKeyring(passwords)
     const variables = new Map<string, unknown>(
       Object.entries({
@@ -216,6 +240,7 @@ function build(source: Source, mistakes: YamlDiagnostic[]): App {
         live: toCelValueWithDefaults(live),
         platform: toCelValueWithDefaults(platform),
         spec: toCelValueWithDefaults(spec, schema),
+        uid,
       }),
     )
 
@@ -249,7 +274,9 @@ function build(source: Source, mistakes: YamlDiagnostic[]): App {
           >
         >
 
-        const { lastBackup = '', neededBy = '', secrets = [], storage = '', version = '' } = shown
+        const { secrets = [] } = shown
+        const glance = Object.fromEntries(SUMMARIES.map((field) => [field, shown[field] ?? '']))
+        const saving = backups(variables) as Partial<AppBackups>
         const section = monitoring(variables) as Monitoring | undefined
         const all = [...made, ...standardObjects(kind, instance, secrets, section)]
         const users = usersOf(instance)
@@ -276,7 +303,8 @@ function build(source: Source, mistakes: YamlDiagnostic[]): App {
           users,
           secrets,
           services: shown.services ?? [],
-          glance: { lastBackup, neededBy, storage, version },
+          backups: 'schedule' in saving ? { schedule: '', failure: '', ...saving } : undefined,
+          glance: glance as Rendered['glance'],
         }
       }),
   }

@@ -2,6 +2,7 @@
 import { createHash } from 'node:crypto'
 import { type Environment, Optional } from '@marcbachmann/cel-js'
 import { isMap } from '../model/index.ts'
+import { archiveFailure, archiveName, archiveSearch, imageMajor, searchResult } from './barman.ts'
 import { cidrsOverlap, ipVersion } from './cidr.ts'
 import { containerResources, hasLimits } from './presets.ts'
 import { parseQuantity } from './quantity.ts'
@@ -41,6 +42,29 @@ export function withFunctions(
     .registerFunction('fqdn(string, string, string): string', fqdn)
     .registerFunction('ipVersion(string): int', (text) => BigInt(ipVersion(text)))
     .registerFunction('cidrsOverlap(string, string): bool', cidrsOverlap)
+    .registerFunction('failedRun(dyn): string', failedRun)
+    .registerFunction('imageMajor(dyn): int', imageMajor)
+    .registerFunction('archiveName(dyn, string, int, string): string', archiveName)
+    .registerFunction('archiveFailure(dyn): string', archiveFailure)
+    .registerFunction('archiveSearch(dyn): dyn', (search) =>
+      archiveSearch(celToJson(search) as Parameters<typeof archiveSearch>[0]),
+    )
+    .registerFunction('searchResult(dyn): dyn', searchResult)
+}
+
+interface CronJob {
+  readonly status?: {
+    readonly active?: readonly object[]
+    readonly lastScheduleTime?: string
+    readonly lastSuccessfulTime?: string
+  }
+}
+
+/** Names a CronJob's last run if that has ended without success; otherwise empty. */
+function failedRun({ status = {} }: CronJob): string {
+  const { active = [], lastScheduleTime = '', lastSuccessfulTime = '' } = status
+  const hasFailed = active.length === 0 && lastScheduleTime > lastSuccessfulTime
+  return hasFailed ? `the run of ${lastScheduleTime} has not succeeded` : ''
 }
 
 function isEmpty(value: unknown): boolean {

@@ -4,6 +4,7 @@
  */
 export * from './annotations.ts'
 export * from './app.ts'
+export { BARMAN_IMAGE } from './barman.ts'
 export { createCrdValidator, type Definition } from './crd-validation.ts'
 export type { Scope } from './expressions.ts'
 export { deepMergeMaps } from './functions.ts'

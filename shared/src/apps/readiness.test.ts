@@ -23,7 +23,14 @@ function cloudNativePg(): Fields {
     status: { conditions },
   }
 
-  return { cluster, database: cluster, gateways: statefulSet({}), 'pod-a-7': pod }
+  const claim = { status: { capacity: { storage: '10Gi' } } }
+  return {
+    cluster,
+    database: cluster,
+    gateways: statefulSet({}),
+    'pod-a-7': pod,
+    'claim-a-7': claim,
+  }
 }
 
 function mariaDb(): Fields {
@@ -53,7 +60,11 @@ function clickHouse({ objects }: Rendered): Fields {
   }
 }
 
-const POSTGRES_CHANGES = [{ quorum: { maxSyncReplicas: 1 } }, { backup: { enabled: true } }]
+const POSTGRES_CHANGES = [
+  { quorum: { maxSyncReplicas: 1 } },
+  { backup: { enabled: true } },
+  { size: '11Gi' },
+]
 
 describe.each<[string, (rendered: Rendered) => Fields, Fields[]]>([
   ['postgres', cloudNativePg, POSTGRES_CHANGES],

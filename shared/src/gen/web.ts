@@ -4346,6 +4346,8 @@ const AppStatusShape: Shape = {
   secrets: [''],
   objects: [() => KubernetesObjectShape],
   testStatus: { maybe: '' },
+  archive: { maybe: '' },
+  recoverableSince: { maybe: TIME },
 }
 
 const GetAppResponseShape: Shape = {

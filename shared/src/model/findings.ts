@@ -20,3 +20,6 @@ export function groupByCause<F extends Caused>(findings: readonly F[]): readonly
       consequences: findings.filter(({ causedBy }) => causedBy === cause.reason),
     }))
 }
+
+/** The condition of a managed app whose own backups fail or are overdue. */
+export const BACKUPS_FAILING = 'BackupsFailing'

@@ -45,6 +45,8 @@ export const appKind: Kind<App> = {
       ['Version', status?.version ?? ''],
       ['Storage', status?.storage ?? ''],
       ['Last backup', timeAndAge(status?.lastBackupAt, nowMs)],
+      ['Archive', status?.archive ?? ''],
+      ['Recoverable since', timeAndAge(status?.recoverableSince, nowMs)],
       ['Test status', status?.testStatus ?? ''],
       ['Endpoints', status?.endpoints.join(', ') ?? ''],
       ['Secrets', status?.secrets.join(', ') ?? ''],

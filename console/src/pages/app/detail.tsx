@@ -33,7 +33,8 @@ const notesOn = ({ status }: App) =>
   )
 
 function Parts({ of: app }: { readonly of: App }) {
-  const { endpoints, lastBackupAt, objects, secrets, storage, version } = app.status
+  const { archive, endpoints, lastBackupAt, objects, secrets, storage, version } = app.status
+  const { recoverableSince } = app.status
   const { tenant } = app.meta
   return (
     <>
@@ -57,6 +58,11 @@ function Parts({ of: app }: { readonly of: App }) {
             lastBackupAt === undefined
               ? 'none'
               : `${formatDateTime(lastBackupAt)} UTC, ${ago(lastBackupAt)}`,
+          ],
+          ['Archive', archive ?? '–'],
+          [
+            'Recoverable since',
+            recoverableSince === undefined ? '–' : `${formatDateTime(recoverableSince)} UTC`,
           ],
           [
             'Endpoints',

@@ -1,45 +1,48 @@
-/** Polls the Kubernetes layer for the apps that are not Ready, which can become findings. */
+/** Polls the Kubernetes layer for the apps that can become findings. */
 import type { CallContext } from '@keelson/shared/grpc'
 import type { App } from '@keelson/shared/model'
 import { sleep } from '@keelson/shared/runtime'
 import type { ReadonlyTable } from '../../state/index.ts'
-import type { UnreadyApp } from '../../telemetry/findings/index.ts'
+import { backupFailure, type TroubledApp } from '../../telemetry/findings/index.ts'
 import type { Term } from '../term.ts'
 import { readAllApps } from './app-list.ts'
 
 const PERIOD_MS = 30_000
 
-/** Updates `term.unreadyApps` until `signal` aborts. `context` is that of the layer's stream. */
+/** Updates `term.troubledApps` until `signal` aborts. `context` is that of the layer's stream. */
 export async function monitorApps(
   term: Term,
   context: CallContext,
   signal: AbortSignal,
 ): Promise<void> {
-  const { clock, unreadyApps } = term
+  const { clock, troubledApps } = term
 
-  while (unreadyApps && !signal.aborted) {
+  while (troubledApps && !signal.aborted) {
     // The last answer stands while the layer cannot give another.
     const apps = await readAllApps(term, context).catch(() => undefined)
-    if (apps) recordUnready(unreadyApps, apps, clock.now())
+    if (apps) recordTroubled(troubledApps, apps, clock.now())
 
     await sleep(clock, PERIOD_MS, signal).catch(() => undefined)
   }
 }
 
-function recordUnready(
-  unready: Map<string, UnreadyApp>,
+function recordTroubled(
+  troubled: Map<string, TroubledApp>,
   apps: ReadonlyTable<App>,
   now: number,
 ): void {
-  const before = new Map(unready)
-  unready.clear()
+  const before = new Map(troubled)
+  troubled.clear()
 
   for (const [id, app] of apps.entries()) {
-    if (app.status.phase === 'Ready') continue
-
     const known = before.get(id)
-    const since = known?.app.meta.uid === app.meta.uid ? known.since : unreadySince(app, now)
-    unready.set(id, { app, since, seenAt: now })
+    const since = known?.app.meta.uid === app.meta.uid ? known.unreadySince : undefined
+
+    if (app.status.phase !== 'Ready') {
+      troubled.set(id, { app, unreadySince: since ?? unreadySince(app, now), seenAt: now })
+    } else if (backupFailure(app)) {
+      troubled.set(id, { app, seenAt: now })
+    }
   }
 }
 

@@ -1,37 +1,68 @@
-/** Reports managed apps that stay unready. They are in Kubernetes, not in the cluster state. */
-import type { App } from '@keelson/shared/model'
+/**
+ * Reports managed apps that stay unready, or whose backups fail. They are in Kubernetes, not in the
+ * cluster state.
+ */
+import { type App, BACKUPS_FAILING, type Condition } from '@keelson/shared/model'
 import { notReady, SETUP_DELAY_MS, TRANSFER_DELAY_MS } from '../../kinds/index.ts'
 import type { FindingGroup } from './finding-group.ts'
 
-/** An app that was not Ready when the Kubernetes layer was last asked. */
-export interface UnreadyApp {
+/** An app that had a problem when the Kubernetes layer was last asked. */
+export interface TroubledApp {
   readonly app: App
-  readonly since: number
+  /** Absent while it is Ready. */
+  readonly unreadySince?: number
   readonly seenAt: number
 }
 
 /** A finding outlasts a restart of the layer, but not its removal. */
 const VALID_MS = 600_000
+/** Archiving fails for a moment whenever a server restarts. */
+const BACKUP_DELAY_MS = 600_000
+
+const COMMANDS = { command: 'keelson app show {}', commandOfMany: 'keelson app list' }
+
+/** The condition that says that the app's own backups fail or are overdue. */
+export function backupFailure({ status }: App): Condition | undefined {
+  return status.conditions.find((one) => one.type === BACKUPS_FAILING && one.status === 'True')
+}
 
 /** `apps` are by "tenant-shop/Postgres/db". */
-export function appFinding(
-  apps: ReadonlyMap<string, UnreadyApp> | undefined,
+export function appFindings(
+  apps: ReadonlyMap<string, TroubledApp> | undefined,
   now: number,
-): FindingGroup {
-  const cases = [...(apps ?? [])].flatMap(([id, { app, seenAt, since }]) => {
+): readonly FindingGroup[] {
+  const recent = [...(apps ?? [])].filter(([, { seenAt }]) => now - seenAt <= VALID_MS)
+  return [unreadyApps(recent), unsavedApps(recent)]
+}
+
+function unreadyApps(apps: readonly (readonly [string, TroubledApp])[]): FindingGroup {
+  const cases = apps.flatMap(([id, { app, seenAt, unreadySince: since }]) => {
     const { conditions, phase } = app.status
     // A new app has to download its images.
     const delayMs = phase === 'Blocked' ? SETUP_DELAY_MS : TRANSFER_DELAY_MS
-    if (seenAt - since < delayMs || now - seenAt > VALID_MS) return []
+    if (since === undefined || seenAt - since < delayMs) return []
 
     const cause = conditions.find(({ status, type }) => type === 'Ready' && status !== 'True')
     return { subject: `app/${id}`, since, message: cause?.message || `it is ${phase}` }
   })
 
+  return { ...notReady('AppNotReady', 'app'), ...COMMANDS, cases }
+}
+
+function unsavedApps(apps: readonly (readonly [string, TroubledApp])[]): FindingGroup {
+  const cases = apps.flatMap(([id, { app, seenAt }]) => {
+    const failure = backupFailure(app)
+    if (!failure || seenAt - failure.lastTransitionAt < BACKUP_DELAY_MS) return []
+
+    return { subject: `app/${id}`, since: failure.lastTransitionAt, message: failure.message }
+  })
+
   return {
-    ...notReady('AppNotReady', 'app'),
-    command: 'keelson app show {}',
-    commandOfMany: 'keelson app list',
+    reason: 'AppBackupFailing',
+    urgency: 'Soon',
+    one: 'App {} is not being backed up',
+    many: '{} apps are not being backed up',
+    ...COMMANDS,
     cases,
   }
 }

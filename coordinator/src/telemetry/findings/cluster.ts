@@ -8,7 +8,7 @@ import {
 } from '../../kinds/index.ts'
 import type { ArchiveHealth } from '../../nodes/archive/index.ts'
 import type { StateView } from '../../state/index.ts'
-import type { UnreadyApp } from './apps.ts'
+import type { TroubledApp } from './apps.ts'
 import type { FindingCase } from './cases.ts'
 import type { FindingGroup } from './finding-group.ts'
 
@@ -37,7 +37,7 @@ export interface ControlPlaneStatus {
   }[]
   /** What the coordinator does by itself, with why that fails. */
   readonly controllers: readonly { readonly name: string; readonly lastError: string }[]
-  readonly unreadyApps?: ReadonlyMap<string, UnreadyApp> | undefined
+  readonly troubledApps?: ReadonlyMap<string, TroubledApp> | undefined
   /** Since when no Kubernetes layer is connected. */
   readonly layerAbsentSince?: number | undefined
   /** Records that cannot be exchanged with their nodes. */

@@ -5,7 +5,7 @@
 
 import type { Finding } from '@keelson/shared/model'
 import type { StateView } from '../../state/index.ts'
-import { appFinding } from './apps.ts'
+import { appFindings } from './apps.ts'
 import { archiveFindings } from './archive.ts'
 import { backupFindings } from './backups.ts'
 import { type ExplainedGroup, explainFindings } from './causes.ts'
@@ -73,7 +73,7 @@ export function findingsOf(state: StateView, around: ControlPlaneStatus): readon
     ...archiveFindings(around),
     ...kubernetesFindings(state, around),
     ...backupFindings(state, around.now),
-    appFinding(around.unreadyApps, around.now),
+    ...appFindings(around.troubledApps, around.now),
     ...tenantFindings(state),
     ...oldAgentFindings(state),
     drbdVersionFinding(state),

@@ -20,6 +20,7 @@ import {
   watchClosedApps,
 } from '../apps-group/index.ts'
 import type { ControllerContext } from '../context.ts'
+import { judgeBackups } from './backups.ts'
 import { findNotReadyCause, withOperatorWarnings } from './causes.ts'
 import { cleanUp, hasOrphanFinalizer, hasOrphans } from './cleanup.ts'
 import { collectEvidence } from './evidence.ts'
@@ -49,7 +50,10 @@ import { ownerAndAncestorNamespaces } from './tenants.ts'
 /** An order of an app. */
 type Order = AppObject & {
   readonly spec?: Instance['spec']
-  readonly status?: { readonly objects?: readonly NamedObject[] }
+  readonly status?: {
+    readonly objects?: readonly NamedObject[]
+    readonly backupAwaitedSince?: string
+  }
 }
 
 /** What an operator does is watched; this is for Secrets that it makes. */
@@ -80,7 +84,7 @@ export function createAppController(app: App, world: ControllerContext): Control
   })
 
   async function keep(order: Order): Promise<number> {
-    const { name, namespace = '' } = order.metadata
+    const { name, namespace = '', uid } = order.metadata
     const owner = ownerOf(order)
     const [kept, platform, tenants] = await Promise.all([
       loadAppPasswords(world, namespace, `${app.prefix}${name}`),
@@ -91,6 +95,7 @@ export function createAppController(app: App, world: ControllerContext): Control
     const instance: Instance = {
       name,
       namespace,
+      uid,
       platform: { ...platform, tenants },
       spec: order.spec ?? {},
       passwords: kept.known,
@@ -146,12 +151,20 @@ export function createAppController(app: App, world: ControllerContext): Control
       ? notReady(cause)
       : { type: 'Ready', status: 'True', reason: 'Ready', message }
 
+    const backups = judgeBackups(
+      rendered.backups,
+      { lastBackup: rendered.glance.lastBackup, awaitedSince: order.status?.backupAwaitedSince },
+      world.now(),
+    )
+
     const facts = [
       ready,
+      ...backups.conditions,
       ...notesOn(app, order),
       ...spareFacts(spare),
       ...warningConditions([
         ...rendered.warnings,
+        ...backups.warnings,
         ...warnings,
         ...unaddressed,
         ...closed.warningsOf(order),
@@ -160,6 +173,7 @@ export function createAppController(app: App, world: ControllerContext): Control
 
     await updateObjectStatus(world, kind, order, facts, {
       objects: [...named, ...waiting, ...deleting, ...spare],
+      backupAwaitedSince: backups.awaitedSince,
       progress: ready.message,
       secrets: rendered.secrets,
       services: rendered.services,

@@ -62,6 +62,17 @@ export function managedApp(app: ManagedApp): GroupKindModule {
           format: 'date-time',
           description: 'Completion time of the last successful backup.',
         },
+        backupAwaitedSince: {
+          type: 'string',
+          format: 'date-time',
+          description: 'Since when the app has waited for its first backup.',
+        },
+        archive: { type: 'string', description: 'Directory of the backups in their bucket.' },
+        recoverableSince: {
+          type: 'string',
+          format: 'date-time',
+          description: 'Earliest time to which the archive can be restored.',
+        },
         neededBy: {
           type: 'string',
           description: 'Workloads that keep their data in the app, and prevent its deletion.',

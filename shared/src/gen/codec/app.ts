@@ -18,6 +18,8 @@ export const appStatusCodec = to.record<pb.AppStatus, model.AppStatus>({
   secrets: to.texts,
   objects: to.list(kubernetesObjectCodec),
   testStatus: to.optional(to.text),
+  archive: to.optional(to.text),
+  recoverableSince: to.optional(to.time),
 })
 
 export const appCodec = to.record<pb.App, model.App>({

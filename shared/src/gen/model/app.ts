@@ -33,6 +33,10 @@ export interface AppStatus {
    * "Untested"; absent if its definition does not say.
    */
   readonly testStatus?: string
+  /** Directory in the app's bucket that receives its backups and write-ahead log; absent without one. */
+  readonly archive?: string
+  /** Earliest point in time that this archive can restore; absent until it has a base backup. */
+  readonly recoverableSince?: number
 }
 
 /** An instance of a managed app. */

@@ -1,6 +1,7 @@
 /** CloudNativePG and its backup plugin in pods, from their release manifests. */
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { BARMAN_IMAGE } from '@keelson/shared/apps'
 import { parse, stringify } from 'yaml'
 import { addImage, type ImageSpec, runCommand, type TestNode } from '../../node/index.ts'
 import { operatorProgram } from '../../programs.ts'
@@ -30,6 +31,14 @@ export const POSTGRES: ImageSpec = {
   path: ['/usr/lib/postgresql/15/bin'],
   script: `${ACCOUNT}
     rm -rf usr/lib/*/lib{LLVM,z3,perl}* usr/lib/postgresql/15/lib/{bitcode,llvmjit*} usr/share/{perl,i18n}`,
+}
+
+/** PostgreSQL 16 from conda-forge, beside the libraries that `pg_upgrade` needs to run 15. */
+export const POSTGRES_16: ImageSpec = {
+  ...POSTGRES,
+  name: 'ghcr.io/cloudnative-pg/postgresql:16.16-standard-trixie',
+  conda: ['postgresql=16'],
+  path: [],
 }
 
 /** Creates a TLS Secret with a self-signed certificate, in place of cert-manager. */
@@ -115,7 +124,7 @@ export const installCloudNativePg = once(async (node: TestNode) => {
 export async function installBackupPlugin(node: TestNode): Promise<void> {
   if (await isInstalled(node, 'barman-cloud')) return
 
-  const name = 'registry.example/plugin-barman-cloud:1'
+  const name = BARMAN_IMAGE
   await addImage(node, {
     name,
     debian: ['barman-cli-cloud'],

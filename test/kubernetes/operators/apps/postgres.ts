@@ -1,14 +1,15 @@
 /** Postgres with CloudNativePG, with psql. */
 import { beforeAll, expect, it } from 'vitest'
-import { installBackupPlugin, installCloudNativePg } from './cloudnative-pg.ts'
+import { installCloudNativePg } from './cloudnative-pg.ts'
 import { expectMetrics } from './metrics.ts'
-import { s3, startSeaweedFs } from './seaweedfs.ts'
 import { CORE, eventually, list, NAMESPACE, readSecret, type Tenant, testApp } from './tenant.ts'
 
-const SERVER = { version: 'v15', replicas: 1, size: '1Gi' }
+/** The spec of a small app. */
+export const SERVER = { version: 'v15', replicas: 1, size: '1Gi' }
 /** A name that needs quoting in SQL and in a shell. */
 const PAY = `pay's "$(x)"`
-const ITEMS = "SELECT string_agg(name, ',' ORDER BY name) FROM items"
+/** Lists the table `items`. */
+export const ITEMS = "SELECT string_agg(name, ',' ORDER BY name) FROM items"
 
 /** Runs a query as a user. It remembers the passwords of removed users. */
 export function postgresClient(tenant: () => Tenant, name: string) {
@@ -116,43 +117,4 @@ export function postgresTests(tenant: () => Tenant): void {
   })
 
   it('deleting the app leaves nothing behind', () => app.remove())
-}
-
-export function postgresBackupTests(tenant: () => Tenant): void {
-  const app = testApp(tenant, 'Postgres', 'source')
-  const sql = postgresClient(tenant, 'source')
-  const shop = { ...SERVER, users: { ann: {} }, databases: { shop: { roles: { admin: ['ann'] } } } }
-
-  it('restores a backup from S3 to a point in time', async () => {
-    const store = await startSeaweedFs(tenant(), 'archive')
-    await s3(tenant(), 'archive', '/backups', '-XPUT')
-    await app.apply(shop)
-    await sql('ann', "CREATE TABLE items AS SELECT 'apple' AS name")
-    await installBackupPlugin(tenant().node)
-
-    const backup = {
-      destinationPath: 's3://backups/shop',
-      endpointURL: 'http://archive-s3:8333',
-      s3CredentialsSecret: { name: 'archive-admin' },
-    }
-
-    const postgresql = { parameters: { archive_timeout: '20s' } }
-    await app.apply({ backup: { ...backup, enabled: true }, postgresql })
-    await eventually(async () => (await app.status()).lastBackup).toMatch(/^\d{4}-/)
-    await sql('ann', "INSERT INTO items VALUES ('pear')")
-
-    const recoveryTime = await sql('ann', 'SELECT now()')
-    await sql('ann', 'DELETE FROM items')
-
-    const wal = await sql('ann', 'SELECT pg_walfile_name(pg_current_wal_lsn())')
-    const isArchived = `SELECT last_archived_wal >= '${wal}' FROM pg_stat_archiver`
-    await eventually(() => sql('ann', isArchived)).toEqual('t')
-
-    const restored = testApp(tenant, 'Postgres', 'again')
-    const bootstrap = { enabled: true, oldName: 'postgres-source', recoveryTime }
-    await restored.apply({ ...shop, backup, bootstrap })
-    expect(await postgresClient(tenant, 'again')('ann', ITEMS)).toBe('apple,pear')
-    await Promise.all([restored.remove(), app.remove()])
-    await store.remove()
-  }, 3_600_000)
 }

@@ -217,7 +217,15 @@ export interface AppStatus {
    * How the app's kind is tested: "Tested" with its real operator and servers, "Simulated" or
    * "Untested"; absent if its definition does not say.
    */
-  testStatus?: string | undefined;
+  testStatus?:
+    | string
+    | undefined;
+  /** Directory in the app's bucket that receives its backups and write-ahead log; absent without one. */
+  archive?:
+    | string
+    | undefined;
+  /** Earliest point in time that this archive can restore; absent until it has a base backup. */
+  recoverableSince?: Date | undefined;
 }
 
 /** An available kind of managed app. */
@@ -543,6 +551,8 @@ function createBaseAppStatus(): AppStatus {
     secrets: [],
     objects: [],
     testStatus: undefined,
+    archive: undefined,
+    recoverableSince: undefined,
   };
 }
 
@@ -574,6 +584,12 @@ export const AppStatus: MessageFns<AppStatus> = {
     }
     if (message.testStatus !== undefined) {
       writer.uint32(74).string(message.testStatus);
+    }
+    if (message.archive !== undefined) {
+      writer.uint32(82).string(message.archive);
+    }
+    if (message.recoverableSince !== undefined) {
+      Timestamp.encode(toTimestamp(message.recoverableSince), writer.uint32(90).fork()).join();
     }
     return writer;
   },
@@ -663,6 +679,22 @@ export const AppStatus: MessageFns<AppStatus> = {
             message.testStatus = reader.string();
             continue;
           }
+          case 10: {
+            if (tag !== 82) {
+              break;
+            }
+
+            message.archive = reader.string();
+            continue;
+          }
+          case 11: {
+            if (tag !== 90) {
+              break;
+            }
+
+            message.recoverableSince = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -702,6 +734,12 @@ export const AppStatus: MessageFns<AppStatus> = {
         : isSet(object.test_status)
         ? globalThis.String(object.test_status)
         : undefined,
+      archive: isSet(object.archive) ? globalThis.String(object.archive) : undefined,
+      recoverableSince: isSet(object.recoverableSince)
+        ? fromJsonTimestamp(object.recoverableSince)
+        : isSet(object.recoverable_since)
+        ? fromJsonTimestamp(object.recoverable_since)
+        : undefined,
     };
   },
 
@@ -734,6 +772,12 @@ export const AppStatus: MessageFns<AppStatus> = {
     if (message.testStatus !== undefined) {
       obj.testStatus = message.testStatus;
     }
+    if (message.archive !== undefined) {
+      obj.archive = message.archive;
+    }
+    if (message.recoverableSince !== undefined) {
+      obj.recoverableSince = message.recoverableSince.toISOString();
+    }
     return obj;
   },
 
@@ -751,6 +795,8 @@ export const AppStatus: MessageFns<AppStatus> = {
     message.secrets = object.secrets?.map((e) => e) || [];
     message.objects = object.objects?.map((e) => KubernetesObject.fromPartial(e)) || [];
     message.testStatus = object.testStatus ?? undefined;
+    message.archive = object.archive ?? undefined;
+    message.recoverableSince = object.recoverableSince ?? undefined;
     return message;
   },
 };
