@@ -5,10 +5,12 @@
 import { checkPrerequisites, installToolsOf } from '../prepare.ts'
 import { loadCatalog } from './catalog.ts'
 import { checkRelease } from './check.ts'
+import { describeEndedLines, readPinnedLines } from './end-of-life.ts'
 import type { Step } from './steps.ts'
 
 try {
   const hasPassed = await checkRelease(process.argv.slice(2), loadCatalog(), prepare)
+  process.stdout.write(describeEndedLines(readPinnedLines(), new Date()))
   process.exitCode = hasPassed ? 0 : 1
 } catch (error) {
   process.stderr.write(`error: ${(error as Error).message}\n`)
