@@ -3,12 +3,18 @@ import { existsSync } from 'node:fs'
 import { mkdir, readFile } from 'node:fs/promises'
 import { parse, stringify } from 'yaml'
 import { KUBERNETES_VERSION } from '../../../servers/index.ts'
-import { patchDocuments, talosPatch } from '../../../talos/index.ts'
+import { parseTalosVersion, patchDocuments, talosPatch } from '../../../talos/index.ts'
 import type { InitPlan, PlannedNode } from './plan.ts'
 import type { Workspace } from './workspace.ts'
 
 /** The newest Kubernetes that Talos 1.10 runs. */
 const OLDER_KUBERNETES_VERSION = 'v1.33.13'
+
+/**
+ * Talos 1.14 moves several of the patched settings to documents of their own. It still accepts this
+ * format, which an upgraded node has too.
+ */
+const NEWEST_FORMAT = parseTalosVersion('v1.13.0')
 
 /** Control plane nodes hold storage and VMs too, so they also announce load balancer addresses. */
 const CONTROL_PLANE_PATCH = {
@@ -50,7 +56,8 @@ export function machineConfigOf(
   secrets: string,
 ): Promise<string> {
   const { disk, installer } = node.installation!
-  const { image, version } = installer
+  const { image } = installer
+  const version = installer.version.minor > NEWEST_FORMAT.minor ? NEWEST_FORMAT : installer.version
   const kubernetes = version.minor > 10 ? KUBERNETES_VERSION : OLDER_KUBERNETES_VERSION
 
   const own = [

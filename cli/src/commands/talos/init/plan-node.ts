@@ -10,8 +10,6 @@ import {
 import { type InitOptions, valuesFor } from './options.ts'
 
 const MIN_SYSTEM_DISK_BYTES = 10 * 2 ** 30
-/** Talos 1.14 moves several of the generated settings to documents of their own. */
-const NEWEST_MINOR = 13
 
 /** What a node in maintenance mode reports. */
 export interface UnconfiguredNode {
@@ -53,10 +51,6 @@ export function planInstallation(
   }
 
   const installer = installerFor(node.machine, choices.image, needsDrbd, erases)
-  if (installer.version.minor > NEWEST_MINOR) {
-    refusePrecondition(`boot Talos 1.${NEWEST_MINOR} or earlier, and use talos upgrade afterward`)
-  }
-
   return { disk: `/dev/${disk.kernelName}`, description: describe(disk), erases, installer }
 }
 
