@@ -85,6 +85,10 @@ const COMMON_TOOLS: readonly Tool[] = [
   ],
   ['sudo', 'sudo', ['cli/src/servers']],
   ['ss', 'iproute2', ['cli/src/servers']],
+  ['nft', 'nftables', TUNNELS],
+  ['socat', 'socat', TUNNELS],
+  ['wg', 'wireguard-tools', TUNNELS],
+  ['wireguard-go', 'wireguard-go', TUNNELS],
 ]
 
 /** The first tier has pure tests in the same directories, and installs none of these. */
@@ -126,10 +130,7 @@ const INTEGRATION_TOOLS: readonly Tool[] = [
     'busybox-static',
     [TALOS_GUEST, ...SWITCHES, ...PODS, POD_ISOLATION, LINUX_BRIDGES, DKMS, 'test/lab/uml'],
   ],
-  ['nft', 'nftables', [...TUNNELS, POD_ISOLATION, LINUX_BRIDGES]],
-  ['socat', 'socat', TUNNELS],
-  ['wg', 'wireguard-tools', TUNNELS],
-  ['wireguard-go', 'wireguard-go', TUNNELS],
+  ['nft', 'nftables', [POD_ISOLATION, LINUX_BRIDGES]],
   ['ethtool', 'ethtool', SWITCHES],
   ['libvirtd', 'libvirt-daemon', GUESTS],
   ['virsh', 'libvirt-clients', GUESTS],

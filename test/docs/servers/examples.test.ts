@@ -102,7 +102,7 @@ beforeAll(async () => {
         disks: 'blank',
       }),
       'hour-09.snapshot': Buffer.concat([SNAPSHOT, createHash('sha256').update(SNAPSHOT).digest()]),
-      'keelson.backup': 'backup',
+      'keelson.backup': '{}',
       program: 'program',
       talosconfig: stack.use(await startFakeTalos([])).talosconfig,
     },
