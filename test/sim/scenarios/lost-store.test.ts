@@ -202,3 +202,16 @@ it.each([
     for (const node of destroyed) await run('LoseNode', { node, acceptDataLoss: false })
   }),
 )
+
+it('asks for consent to lose a missing keeper whose new replica had never reported', () =>
+  runScenario({}, async (scenario) => {
+    const { createVolume, faults, run, wait } = scenario
+    await postponeHealing(scenario)
+    await createVolume('v', { replicas: 2, nodes: ['n1', 'n2'] })
+    await wait(5_000)
+
+    faults.cutControl('n3')
+    await run('MoveReplica', { volume: 'v', fromNode: 'n2', toNode: 'n3', toPool: '' })
+    await wait(1_000)
+    await expectWaitAfterLosing(scenario, ['n3'])
+  }))

@@ -100,8 +100,7 @@ export function isLastCopy(state: StateView, volume: Volume, replica: Replica): 
   // The destination is the "joining" replica.
   if (isMovingOffline(volume)) return !isJoining(volume, replica)
 
-  // A replica of size 0 has not been created yet, and so has no data.
-  return replica.sizeBytes > 0 && mayHaveOnlyCopy(state, volume, replica)
+  return mayHaveOnlyCopy(state, volume, replica)
 }
 
 /**

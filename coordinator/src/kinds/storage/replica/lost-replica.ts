@@ -31,7 +31,9 @@ export function mayHaveOnlyCopy(state: StateView, volume: Volume, replica: Repli
 
   const others = peers.filter((peer) => !isLost(peer))
 
-  if (!others.some(hasSynced)) return true
+  // A replica that has never reported its size cannot have been the first with data. It may have
+  // synced from the others all the same, so the rest applies to it.
+  if (!others.some(hasSynced)) return replica.sizeBytes > 0
   if (node === discardingNode || replica.drbdNodeId === undefined) return false
 
   const own = findSoleCopy(volume, node)
