@@ -75,3 +75,19 @@ it('a manifest shares an image only with "private: false", and keeps that if it 
   await source.ok('image update os --private')
   expect(await isPrivate()).toBe(true)
 })
+
+it('reads an export of more than 1 MiB', async () => {
+  const userData = `#cloud-config\n${'# a comment of some length\n'.repeat(1_100)}`
+  const spec = { compute: { vcpus: 1, memoryBytes: '256MiB' }, runPolicy: 'Halted' }
+  const virtualMachines = Array.from({ length: 40 }, (_, index) => ({
+    meta: { name: `vm-${index}` },
+    spec: { ...spec, cloudInit: { userData } },
+  }))
+
+  await using cluster = await startCluster()
+  await cluster.ok('apply', JSON.stringify({ virtualMachines }))
+
+  const exported = await cluster.ok('export')
+  expect(exported.length).toBeGreaterThan(2 ** 20)
+  expect(await cluster.ok('diff', exported)).toBe('')
+})

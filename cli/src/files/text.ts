@@ -12,8 +12,12 @@ const LARGEST_BYTES = 1024 ** 2
  * The text of a file, as `decodeText` returns it. A usage error, which calls the file `shown`, if
  * it is missing, too large or cannot be decoded.
  */
-export async function readText(path: string, shown: string = path): Promise<string> {
-  return decodeText(await readBytes(path, shown), shown)
+export async function readText(
+  path: string,
+  shown: string = path,
+  limitBytes: number = LARGEST_BYTES,
+): Promise<string> {
+  return decodeText(await readBytes(path, shown, limitBytes), shown)
 }
 
 /** Like `readText`, for a path that the user gave relative to `directory`. */
@@ -22,11 +26,15 @@ export function readTextIn(directory: string, path: string): Promise<string> {
 }
 
 /** The bytes of a file, with the limit and the errors of `readText`. */
-export async function readBytes(path: string, shown: string): Promise<Buffer> {
+export async function readBytes(
+  path: string,
+  shown: string,
+  limitBytes: number = LARGEST_BYTES,
+): Promise<Buffer> {
   let size = 0
   try {
     await using file = await open(path)
-    const buffer = Buffer.alloc(LARGEST_BYTES + 1)
+    const buffer = Buffer.alloc(limitBytes + 1)
     let bytesRead = 0
 
     // A pipe gives what it has, not all there will be, and has no size of its own.
@@ -34,7 +42,7 @@ export async function readBytes(path: string, shown: string): Promise<Buffer> {
       more = (await file.read(buffer, bytesRead, buffer.length - bytesRead, null)).bytesRead
     }
 
-    if (bytesRead <= LARGEST_BYTES) return buffer.subarray(0, bytesRead)
+    if (bytesRead <= limitBytes) return buffer.subarray(0, bytesRead)
 
     size = Math.max(bytesRead, (await file.stat()).size)
   } catch (cause) {
@@ -42,6 +50,6 @@ export async function readBytes(path: string, shown: string): Promise<Buffer> {
   }
 
   throw usageError(
-    `${shown} is too large: ${formatSize(size)}, the limit is ${formatSize(LARGEST_BYTES)}`,
+    `${shown} is too large: ${formatSize(size)}, the limit is ${formatSize(limitBytes)}`,
   )
 }

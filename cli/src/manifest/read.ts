@@ -9,6 +9,9 @@ import { parseTexts, readText } from '../files/index.ts'
 import type { Values } from '../resource/index.ts'
 import type { Noun } from '../verb/index.ts'
 
+/** The export of about 14,000 VMs with their volumes. Parsing takes a hundred times this memory. */
+export const MAX_MANIFEST_BYTES = 16 * 2 ** 20
+
 /** What a file can name. */
 export type ManifestKind = Pick<Noun, 'name' | 'resource'>
 
@@ -56,7 +59,8 @@ export async function readManifests(
   const settings: SettingsSection[] = []
   for (const shown of (await Promise.all(paths.map((path) => filesOf(directory, path)))).flat()) {
     const path = shown === '-' ? '/dev/stdin' : resolve(directory, shown)
-    const documents = await parseTexts(await readText(path, shown), shown, unquoted)
+    const text = await readText(path, shown, MAX_MANIFEST_BYTES)
+    const documents = await parseTexts(text, shown, unquoted)
     const resources = documents.map((document) => {
       if (!isMap(document) || 'kind' in document) return document
 

@@ -2,9 +2,14 @@
 import type { ObjectMeta } from '@keelson/shared/api'
 import { contractOf } from '@keelson/shared/contract'
 import { isCode } from '@keelson/shared/errors'
-import { localName } from '@keelson/shared/model'
+import { formatSize, localName } from '@keelson/shared/model'
 import { usageError } from '../../errors/index.ts'
-import { desiredPart, exportSettings, type SettingTexts } from '../../manifest/index.ts'
+import {
+  desiredPart,
+  exportSettings,
+  MAX_MANIFEST_BYTES,
+  type SettingTexts,
+} from '../../manifest/index.ts'
 import { isResourceNoun, listAll } from '../../noun/index.ts'
 import { toYaml } from '../../output/index.ts'
 import { type AnyResource, subjectOf, type Values } from '../../resource/index.ts'
@@ -68,6 +73,12 @@ export const exportVerb = (nouns: readonly Noun[]): Verb =>
       const json = settingNames.length > 0 ? { settings, ...resources } : resources
       const yaml = await toYaml(json)
       await session.print({ json, names: [...settingNames, ...names], human: () => yaml })
+
+      if (Buffer.byteLength(yaml) > MAX_MANIFEST_BYTES) {
+        session.progress.warn(
+          `apply reads files of up to ${formatSize(MAX_MANIFEST_BYTES)}; export by type or by label`,
+        )
+      }
     },
   })
 
