@@ -74,13 +74,19 @@ async function setUp(spec: object = {}) {
   }
 }
 
-it('sends one message for a burst of node failures, another when a node fails again, and one when the problem ends', async () => {
+it('sends one message for a burst of node failures, and one for each return and each further failure', async () => {
   const { setOffline, summaries } = await setUp()
   await setOffline(['brief'], 2)
   await setOffline([])
   await setOffline(['a'], 2)
   for (const nodes of [['a', 'b'], ['a'], ['a', 'b'], ['c'], []]) await setOffline(nodes)
-  expect(summaries()).toEqual(['a,b offline', 'a,b offline', 'c offline', 'over: c offline'])
+  expect(summaries()).toEqual([
+    'a,b offline',
+    'over: a,b offline',
+    'a,b offline',
+    'c offline',
+    'over: c offline',
+  ])
 })
 
 it('sends a message even if a burst of node failures never pauses', async () => {
@@ -135,7 +141,9 @@ it('reports a resolved problem in a later notification if the original message w
 
   expect(received[1]).toMatchObject({
     droppedMessages: 2,
-    changes: { resolved: [{ reason: 'PoolFull' }] },
+    changes: {
+      resolved: [{ subjects: ['node/n1'] }, { subjects: ['node/n0'] }, { reason: 'PoolFull' }],
+    },
   })
 })
 

@@ -7,6 +7,7 @@ import {
   type RootCause,
 } from '@keelson/shared/model'
 import type { ClusterChanges, Notification } from '../../kinds/index.ts'
+import { type Recovery, recoveryOf, successorOf } from './recoveries.ts'
 
 const MAX_TITLE_LENGTH = 160
 
@@ -23,11 +24,28 @@ export function formatTitle({ changes, type }: Notification, clusterId: string):
   return `[Keelson ${clusterId.slice(0, 8)}] ${headline}${more}`
 }
 
-function headlines({ events, opened, resolved }: ClusterChanges): string[] {
+/** The changes as a reader gets them: `resolved` has only the problems that have ended in whole. */
+function presented(changes: ClusterChanges): ClusterChanges & { readonly recovered: Recovery[] } {
+  const open = [...changes.opened, ...changes.ongoing]
+  return {
+    ...changes,
+    resolved: changes.resolved.filter((former) => !successorOf(former, open)),
+    recovered: changes.resolved.flatMap((former) => recoveryOf(former, open) ?? []),
+  }
+}
+
+function describeRecovery({ remaining, subjects }: Recovery): string {
+  if (subjects.length === 0) return `No longer urgent: ${remaining}`
+  return `Recovered: ${subjects.join(', ')}; ${remaining}`
+}
+
+function headlines(changes: ClusterChanges): string[] {
+  const { events, opened, recovered, resolved } = presented(changes)
   return [
     ...groupByCause(opened).map(({ cause }) => cause.summary),
     ...events.map(({ reason, subject }) => `${reason}: ${subject}`),
     ...groupByCause(resolved).map(({ cause }) => `Resolved: ${cause.summary}`),
+    ...recovered.map(describeRecovery),
   ]
 }
 
@@ -47,12 +65,15 @@ export function formatDetails(message: Notification, clusterId: string): string 
   return [...paragraphs, `Cluster ${clusterId} at ${isoTime(time)}`].join('\n\n')
 }
 
-function sections({ events, omittedEvents, ongoing, opened, resolved }: ClusterChanges): string[] {
+function sections(changes: ClusterChanges): string[] {
+  const { events, omittedEvents, ongoing, opened, recovered, resolved } = presented(changes)
+  const improved = recovered.map((recovery) => item(describeRecovery(recovery)))
   const omitted = omittedEvents > 0 ? [item(`and ${omittedEvents} more`)] : []
   return [
     ...section('New problems', groupByCause(opened).map(problemItem)),
     ...section('Events', [...events.map(eventItem), ...omitted]),
     ...section('Resolved', groupByCause(resolved).map(summaryItem)),
+    ...section('Improved', improved),
     ...section('Still open', groupByCause(ongoing).map(problemItem)),
   ]
 }
@@ -98,7 +119,7 @@ export function formatPayload(message: Notification, clusterId: string): string 
       clusterId,
       title: formatTitle(message, clusterId),
       text: formatText(message, clusterId),
-      ...changes,
+      ...(changes && presented(changes)),
       droppedMessages,
     },
   }

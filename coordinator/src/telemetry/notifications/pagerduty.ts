@@ -1,10 +1,11 @@
-/** Formats a notification for PagerDuty's Events API v2, with one alert per problem. Pure. */
+/** Formats a notification for PagerDuty's Events API v2, with one alert per root cause. Pure. */
 // biome-ignore-all lint/style/useNamingConvention: PagerDuty's field names.
 import { KeelsonError } from '@keelson/shared/errors'
-import { groupByCause } from '@keelson/shared/model'
+import { type Finding, groupByCause } from '@keelson/shared/model'
 import type { Notification } from '../../kinds/index.ts'
 import type { Delivery, WebhookRequest } from './delivery.ts'
 import { eventItem, problemItem, singleLine } from './format.ts'
+import { namesAll, successorOf } from './recoveries.ts'
 
 const MAX_SUMMARY_LENGTH = 250
 
@@ -53,16 +54,16 @@ function alertChanges({ changes, id }: Notification): AlertChange[] {
   }
 
   // An ongoing problem has no alert yet if it has outlasted its cause, or its message was dropped.
-  const all = groupByCause([...changes.opened, ...changes.ongoing]).map((problem): AlertChange => {
-    const { reason, summary } = problem.cause
+  const open = [...changes.opened, ...changes.ongoing]
+  const all = groupByCause(open).flatMap((problem): AlertChange[] => {
     const isUrgent = [problem.cause, ...problem.consequences].some((one) => one.urgency === 'Now')
     const severity = isUrgent ? 'critical' : 'warning'
+    const details = problemItem(problem)
 
-    // A problem that becomes urgent needs a new alert, because an open one pages nobody again.
-    return {
-      key: `${reason}/${severity}`,
-      alert: { summary, severity, details: problemItem(problem) },
-    }
+    return alertsOf(problem.cause, severity).map(({ key, summary }) => ({
+      key,
+      alert: { summary, severity, details },
+    }))
   })
 
   const [event] = changes.events
@@ -73,9 +74,37 @@ function alertChanges({ changes, id }: Notification): AlertChange[] {
     all.push({ key: id, alert: { summary, severity: 'warning', details } })
   }
 
-  for (const { reason } of changes.resolved) {
-    all.push({ key: `${reason}/critical` }, { key: `${reason}/warning` })
-  }
+  const ended = new Set(changes.resolved.flatMap((former) => endedAlerts(former, open)))
+  return [...all, ...[...ended].map((key) => ({ key }))]
+}
 
-  return all
+/**
+ * An open alert pages nobody again. A problem therefore gets a new one when it becomes urgent, and
+ * for each resource that an urgent one reaches, unless those are too many to name.
+ */
+function alertsOf(
+  finding: Finding,
+  severity: 'critical' | 'warning',
+): readonly { readonly key: string; readonly summary: string }[] {
+  const { count, reason, subjects, summary } = finding
+  const key = `${reason}/${severity}`
+  if (severity === 'warning' || !namesAll(finding)) return [{ key, summary }]
+
+  return subjects.map((subject) => ({
+    key: `${key}/${subject}`,
+    summary: count > 1 ? `${subject}: ${summary}` : summary,
+  }))
+}
+
+/** The keys of the alerts that a reported problem may have, and that the open ones do not need. */
+export function endedAlerts(former: Finding, open: readonly Finding[]): string[] {
+  const criticalKeys = (finding: Finding | undefined): string[] =>
+    finding?.urgency === 'Now' ? alertsOf(finding, 'critical').map(({ key }) => key) : []
+
+  const current = successorOf(former, open)
+  const needed = criticalKeys(current)
+  const ended = criticalKeys(former).filter((key) => !needed.includes(key))
+  if (current) return ended
+
+  return [...new Set([...ended, `${former.reason}/critical`, `${former.reason}/warning`])]
 }

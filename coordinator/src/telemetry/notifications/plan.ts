@@ -6,6 +6,8 @@ import {
   topLevelTenant,
 } from '@keelson/shared/model'
 import type { ClusterChanges, NotificationCursor } from '../../kinds/index.ts'
+import { endedAlerts } from './pagerduty.ts'
+import { namesAll, recoveryOf, successorOf } from './recoveries.ts'
 
 /** Events that need attention, but may leave no problem in the cluster status. */
 const REPORTED_EVENTS: ReadonlySet<string> = new Set([
@@ -42,7 +44,7 @@ export interface Observation {
   readonly now: number
 }
 
-/** Without `changes`, the cursor moves without a message, as when a problem only shrinks. */
+/** Without `changes`, the cursor moves without a message, as when a consequence shrinks. */
 export type NotificationPlan =
   | { readonly action: 'wait'; readonly burst: Burst | undefined }
   | {
@@ -69,7 +71,7 @@ export function planNotification(observed: Observation): NotificationPlan {
   return {
     action: 'queue',
     cursor: { findings, eventSequence },
-    changes: changesOf(reported, findings, events),
+    changes: changesOf(observed, reported, findings, events),
   }
 }
 
@@ -100,17 +102,29 @@ function isOver({ changedAt, startedAt }: Burst, intervalMs: number, now: number
 }
 
 function changesOf(
+  { findings: open, spec }: Observation,
   reported: readonly Finding[],
   findings: readonly Finding[],
   events: readonly Event[],
 ): ClusterChanges | undefined {
   const opened = findings.filter((finding) => !reported.some((old) => covers(old, finding)))
-  const resolved = reported.filter((old) => !findings.some(({ reason }) => reason === old.reason))
+  const resolved = reported.filter(
+    (old) =>
+      !successorOf(old, findings) ||
+      recoveryOf(old, findings) ||
+      (spec.format === 'Pagerduty' && endedAlerts(old, findings).length > 0),
+  )
   if (opened.length + resolved.length + events.length === 0) return undefined
+
+  // A target without warnings must not take a problem for ended when it has only become one.
+  const calmed = open.filter((one) => !findings.includes(one) && successorOf(one, resolved))
   return {
     opened,
     resolved,
-    ongoing: findings.filter((finding) => !opened.includes(finding)),
+    ongoing: [
+      ...findings.filter((finding) => !opened.includes(finding)),
+      ...(spec.format === 'Pagerduty' ? [] : calmed),
+    ],
     events: eventsToList(events),
     omittedEvents: Math.max(0, events.length - MAX_EVENTS),
   }
@@ -120,7 +134,7 @@ function changesOf(
 function covers(old: Finding, { count, reason, subjects, urgency }: Finding): boolean {
   if (reason !== old.reason || count > old.count) return false
   if (urgency === 'Now' && old.urgency !== 'Now') return false
-  return old.count > old.subjects.length || subjects.every((one) => old.subjects.includes(one))
+  return !namesAll(old) || subjects.every((one) => old.subjects.includes(one))
 }
 
 /** Takes events from the cluster and each top-level tenant in turn, so that none hides the rest. */

@@ -1,9 +1,16 @@
 /** Adds messages to a target's bounded queue, and removes them once they are delivered. */
-import { eventMessage, type NotificationTarget, sameData } from '@keelson/shared/model'
+import {
+  eventMessage,
+  type Finding,
+  type NotificationTarget,
+  sameData,
+} from '@keelson/shared/model'
 import { createDraft, type StateView } from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
 import type { Notification } from './records.ts'
 
+/** A long outage of the target must not let one message grow without end. */
+const MAX_CARRIED = 100
 const MAX_MESSAGES = 20
 const MAX_QUEUE_BYTES = 256 * 1_024
 /** A wrong Retry-After must not silence a target for days. */
@@ -52,9 +59,16 @@ function withinLimits(messages: readonly Notification[]): readonly Notification[
 function afterDropping(dropped: Notification, next: Notification): Notification {
   const changes = next.changes!
   const mentioned = [...changes.opened, ...changes.ongoing, ...changes.resolved]
-  const carried = dropped.changes!.resolved.filter(
-    ({ reason }) => !mentioned.some((finding) => finding.reason === reason),
-  )
+  const isMentioned = ({ count, reason, subjects, urgency }: Finding): boolean =>
+    mentioned.some(
+      (one) =>
+        one.reason === reason &&
+        one.urgency === urgency &&
+        one.count > one.subjects.length === count > subjects.length &&
+        subjects.every((subject) => one.subjects.includes(subject)),
+    )
+
+  const carried = dropped.changes!.resolved.filter((one) => !isMentioned(one)).slice(0, MAX_CARRIED)
 
   return {
     ...next,

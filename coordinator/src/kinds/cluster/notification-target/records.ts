@@ -22,6 +22,7 @@ export interface NotificationSecrets {
 export interface ClusterChanges {
   /** Problems that are new, or affect further resources. */
   readonly opened: readonly Finding[]
+  /** Problems as they were last reported, which have since ended in whole or in part. */
   readonly resolved: readonly Finding[]
   /** All other open problems, so that each message gives the whole status. */
   readonly ongoing: readonly Finding[]
