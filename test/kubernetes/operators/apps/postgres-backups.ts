@@ -133,14 +133,25 @@ export function postgresBackupTests(tenant: () => Tenant): void {
   })
 
   it('is ready with a larger size only when its volume has grown', async () => {
-    await app.apply({ size: '2Gi' })
-    const [claim] = await list(
-      tenant(),
-      'persistentvolumeclaims',
-      'cnpg.io/cluster=postgres-source',
-    )
+    const capacity = async () => {
+      const claims = await list(
+        tenant(),
+        'persistentvolumeclaims',
+        'cnpg.io/cluster=postgres-source',
+      )
 
-    expect(claim.status.capacity.storage).toBe('2Gi')
+      return claims[0].status.capacity.storage
+    }
+
+    await app.apply({ size: '2Gi' }, /^Ready|is growing/)
+
+    if ((await app.status()).progress.includes('is growing')) {
+      // Without CAP_SYS_RESOURCE, the file system grows only when it is mounted again.
+      await app.killPods('cnpg.io/instanceRole=primary')
+    }
+
+    expect(await capacity()).toBe('2Gi')
+    expect(await sql(ITEMS)).toBe('pear,plum,quince')
   })
 
   it('reports that its backups fail', async () => {
