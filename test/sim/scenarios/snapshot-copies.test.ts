@@ -155,3 +155,25 @@ it('moves the snapshots along with a replica of DRBD 8.4, which is retired meanw
       expect(holders(scenario, name)).toEqual(replicaNodes(scenario))
     }
   }))
+
+it('takes no copy before the replicas have reported since the last writer', () =>
+  runScenario({}, async (scenario) => {
+    const { admin, complete, createVolume, faults, run, state, wait, world } = scenario
+    await createVolume('v', { replicas: 3 })
+    await wait(5_000)
+
+    // Their last reports show all replicas in sync, and no primary.
+    const reconnects = ['n1', 'n3'].map((node) => faults.cutControl(node))
+    await run('AttachVolume', { volume: 'v', node: 'n1', sharedMs: 0, force: false })
+    await run('DetachVolume', { volume: 'v', node: '' })
+
+    const named = { name: 'early', labels: {}, dryRun: false }
+    await complete(admin.sendCommand((one) => createSnapshotCommand(one, ACTOR, named, 'v')))
+    await wait(2_000)
+    expect(holders(scenario, 'early')).toEqual([])
+
+    for (const reconnect of reconnects) reconnect()
+    await wait(10_000)
+    expect(state().snapshots.get('early')?.status.phase).toBe('Ready')
+    expect(checkMoments(world)).toEqual([])
+  }))

@@ -28,6 +28,7 @@ describe('a snapshot of an attached, replicated volume', () => {
     const attachments = [{ node: user, attachedAt: 0 }]
     const value = { ...volume, status: { ...volume.status, attachments } }
     world.state.apply([{ kind: 'volume', id: 'data', value }], world.state.revision + 1)
+    for (const node of [user, other, user, other]) report(node)
     world.run('CreateSnapshot', 's1', { name: 's1', labels: {}, volume: 'data' })
   })
 

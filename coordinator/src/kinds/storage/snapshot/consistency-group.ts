@@ -1,15 +1,16 @@
 /**
  * Takes point-in-time snapshots across several replicas of a volume, or across several volumes.
  *
- *   Holding     every node that uses one of the volumes suspends writes
+ *   Holding     every node that uses one of the volumes suspends writes, and every replica to be
+ *               copied is proven current
  *   Taking      every node with data takes its snapshots
  *   Releasing   all snapshots exist; writes resume
  *   Taken       no node resumed writes early, so the snapshots are consistent
  *
  * Writes block from Holding to Releasing, so any problem (a node goes offline, fails, resumes
  * writes by itself or times out) aborts the group and deletes its snapshots. If no volume is in
- * use, the group starts at Taking, ends when the last node has taken its snapshot, and waits a
- * limited time for an offline node.
+ * use, the group ends when the last node has taken its snapshot, and waits a limited time for an
+ * offline node.
  *
  * All snapshots share one `status.moment`, with the UID of the first. Until it is Taken, the
  * volumes cannot be attached, detached, resized or moved.
@@ -45,6 +46,7 @@ import { disconnectedFromWriter, disconnectedReplicaPair } from '../replica/conn
 import { volumeClaim } from '../replica/volume-record.ts'
 import { provesReplicasIdentical } from './equality.ts'
 import { markSnapshotDeleting, putSnapshot } from './records.ts'
+import { unprovenSources } from './sources.ts'
 
 /** I/O resumes after this time, even without a coordinator. */
 export const IO_SUSPEND_LEASE_MS = 10_000
@@ -150,7 +152,7 @@ function recordWritesResumed(
   })
 }
 
-/** Without writers, or without a `moment`, a snapshot starts and ends in Taking. */
+/** Without a `moment`, a snapshot starts and ends in Taking. Without writers, it ends there. */
 export const snapshotCreate: OperationType<Snapshot, SnapshotStage> = {
   kind: 'SnapshotCreate',
   find: (draft, operation) => draft.get('snapshot', subjectName(operation)),
@@ -242,10 +244,24 @@ function waitingFor(state: StateView, snapshot: Snapshot): readonly Wait[] {
   const isPending = (node: string): boolean =>
     moment.stage === 'Holding' ? !hasSuspendedWrites(moment, node) : !hasResumedWrites(moment, node)
 
-  return members
+  const writers = members
     .flatMap(({ spec }) => suspendingNodes(state.volumes.get(spec.volume)!, moment))
     .filter(isPending)
     .map((node) => ({ reason: `${node} to ${verb} writes`, node }))
+
+  const unproven = moment.stage === 'Holding' ? unprovenNodes(state, members) : []
+  return [
+    ...writers,
+    ...unproven.map((node) => ({ reason: `${node} to show that it has every write`, node })),
+  ]
+}
+
+/** The nodes whose copy of one of these snapshots could lack writes if it were taken now. */
+function unprovenNodes(state: StateView, snapshots: readonly Snapshot[]): readonly string[] {
+  return snapshots.flatMap(({ spec, status }) => {
+    const volume = state.volumes.get(spec.volume)
+    return volume ? unprovenSources(state, volume, status.replicas) : []
+  })
 }
 
 /** Whether the node has suspended writes for the group. Stays true after it has resumed them. */
@@ -276,20 +292,34 @@ function failOnNodeLoss(
 function failIfImpossible(draft: Draft, snapshot: Snapshot): StepResult<Snapshot> {
   const group = findOpenGroup(draft, snapshot)
   const findFailure = group?.writers.length ? whyInconsistent : whyRetriesTimedOut
-  const cause = group && findFailure(draft, group)
+  const cause = group && (whyUnproven(draft, group) ?? findFailure(draft, group))
   if (!group || cause === undefined) return undefined
 
   dropGroup(draft, group)
   return [snapshot, cause]
 }
 
+/** The group keeps its volumes from being attached, so it does not wait long for their proof. */
+function whyUnproven(
+  { stamp, state }: Draft,
+  { moment, snapshots }: OpenGroup,
+): string | undefined {
+  const waitedMs = stamp.now - snapshots[0]!.meta.createdAt
+  if (moment.stage !== 'Holding' || waitedMs <= SUSPENDED_TIMEOUT_MS) return undefined
+
+  const [node] = unprovenNodes(state, snapshots)
+  return node && `the replica on ${node} is not known to have every write`
+}
+
 /**
  * Tells the nodes to take their snapshots, once every writing node has suspended its writes and so
- * has an entry in `heldMs`. Returns the snapshot as the step's result, or undefined until then.
+ * has an entry in `heldMs`, and every source is current. Returns the snapshot as the step's result,
+ * or undefined until then.
  */
 function takeWhenSuspended(draft: Draft, snapshot: Snapshot): StepResult<Snapshot> {
   const group = findOpenGroup(draft, snapshot)
   if (!group?.writers.every((node) => group.moment.heldMs[node] !== undefined)) return undefined
+  if (unprovenNodes(draft.state, group.snapshots).length > 0) return undefined
 
   updateGroup(draft, group, { stage: 'Taking' })
   for (const { node } of replicasOf(group.snapshots)) draft.touchNode(node)

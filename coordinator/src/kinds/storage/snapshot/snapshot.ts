@@ -27,6 +27,7 @@ import { disconnectedFromWriter, disconnectedReplicaPair } from '../replica/conn
 import { refuseWhileOutOfSync } from '../replica/out-of-sync.ts'
 import { requireAvailable } from '../replica/volume-record.ts'
 import { abortSnapshot, writerNodes } from './consistency-group.ts'
+import { unprovenSources } from './sources.ts'
 
 /** Takes a snapshot on every node with data of the volume. */
 export function decideCreateSnapshot(
@@ -192,11 +193,15 @@ export function takeSnapshots(
 
   if (writers.length > 0) requireSuspendable(state, items)
 
-  // `moment` is the group's shared progress. It begins by suspending writes (Holding), if any.
+  // `moment` is the group's shared progress. Holding suspends writes and awaits current sources.
   const first = items[0]!
+  const isProven = items.every(
+    (one) => unprovenSources(state, one.volume, one.sources).length === 0,
+  )
+
   const moment: SnapshotMoment = {
     uid: first.uid,
-    stage: writers.length > 0 ? 'Holding' : 'Taking',
+    stage: writers.length > 0 || !isProven ? 'Holding' : 'Taking',
     snapshots: items.map(({ name }) => name),
     heldMs: {},
     ...(pausedNode !== undefined && { pausedNode }),

@@ -156,7 +156,7 @@ export function snapshotMethodToJSON(object: SnapshotMethod): string {
 export const SnapshotStage = {
   /** SNAPSHOT_STAGE_UNSPECIFIED - Not set. */
   SNAPSHOT_STAGE_UNSPECIFIED: 0,
-  /** SNAPSHOT_STAGE_HOLDING - Writes are being suspended. Next: Taking. */
+  /** SNAPSHOT_STAGE_HOLDING - Writes are being suspended, and the replicas shown to have all of them. Next: Taking. */
   SNAPSHOT_STAGE_HOLDING: 1,
   /** SNAPSHOT_STAGE_TAKING - Every node takes its snapshot. Next: Releasing. */
   SNAPSHOT_STAGE_TAKING: 2,
