@@ -33,13 +33,25 @@ export const POSTGRES: ImageSpec = {
     rm -rf usr/lib/*/lib{LLVM,z3,perl}* usr/lib/postgresql/15/lib/{bitcode,llvmjit*} usr/share/{perl,i18n}`,
 }
 
-/** PostgreSQL 16 from conda-forge, beside the libraries that `pg_upgrade` needs to run 15. */
-export const POSTGRES_16: ImageSpec = {
-  ...POSTGRES,
-  name: 'ghcr.io/cloudnative-pg/postgresql:16.16-standard-trixie',
-  conda: ['postgresql=16'],
-  path: [],
-}
+/** conda-forge's PostgreSQL 16 and Debian 13's 17, for a major upgrade. */
+export const UPGRADE_IMAGES: readonly ImageSpec[] = [
+  {
+    name: 'ghcr.io/cloudnative-pg/postgresql:16.16-standard-trixie',
+    conda: ['postgresql=16'],
+    user: 26,
+    script: ACCOUNT,
+  },
+  {
+    name: 'ghcr.io/cloudnative-pg/postgresql:17.12-standard-trixie',
+    debian: ['postgresql-17'],
+    suite: 'trixie',
+    // pg_upgrade runs the old server here, which needs its time zones.
+    conda: ['postgresql=16'],
+    user: 26,
+    path: ['/usr/lib/postgresql/17/bin'],
+    script: POSTGRES.script!.replace('/15/', '/17/'),
+  },
+]
 
 /** Creates a TLS Secret with a self-signed certificate, in place of cert-manager. */
 export async function issueCertificate(

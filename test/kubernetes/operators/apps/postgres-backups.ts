@@ -2,12 +2,18 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, it } from 'vitest'
 import { addImage } from '../../node/index.ts'
-import { installBackupPlugin, POSTGRES_16 } from './cloudnative-pg.ts'
+import { installBackupPlugin, UPGRADE_IMAGES } from './cloudnative-pg.ts'
 import { ITEMS, postgresClient, SERVER } from './postgres.ts'
 import { s3, startSeaweedFs } from './seaweedfs.ts'
 import { eventually, list, type Tenant, type TestApp, testApp } from './tenant.ts'
 
-const SHOP = { ...SERVER, users: { ann: {} }, databases: { shop: { roles: { admin: ['ann'] } } } }
+const SHOP = {
+  ...SERVER,
+  version: 'v16',
+  users: { ann: {} },
+  databases: { shop: { roles: { admin: ['ann'] } } },
+}
+
 const BUCKET = {
   destinationPath: 's3://backups/shop',
   endpointURL: 'http://archive-s3:8333',
@@ -30,8 +36,8 @@ export function postgresBackupTests(tenant: () => Tenant): void {
 
   let store: TestApp
   let earlier: string
-  let lastArchiveOf15: string
-  let lastRowOf15 = 0
+  let lastArchiveOf16: string
+  let lastRowOf16 = 0
 
   /** Returns a time that the archive can restore, which needs a later transaction. */
   async function archivePoint(next: string): Promise<string> {
@@ -52,6 +58,7 @@ export function postgresBackupTests(tenant: () => Tenant): void {
   it('shows its archive and the earliest time that it can restore', async () => {
     store = await startSeaweedFs(tenant(), 'archive')
     await s3(tenant(), 'archive', '/backups', '-XPUT')
+    for (const image of UPGRADE_IMAGES) await addImage(tenant().node, image)
     await app.apply(SHOP)
     await sql("CREATE TABLE items AS SELECT 'apple' AS name; CREATE TABLE numbers (n int)")
     await installBackupPlugin(tenant().node)
@@ -67,15 +74,14 @@ export function postgresBackupTests(tenant: () => Tenant): void {
   }, 3_600_000)
 
   it('serves the old version again if pg_upgrade fails', async () => {
-    await addImage(tenant().node, POSTGRES_16)
     await sql('CREATE TABLE obstacle (refused_by_pg_upgrade regproc)')
-    await app.apply({ version: 'v16' }, /1 of 1 servers are ready; the upgrade has failed/)
-    await eventually(() => sql('SHOW server_version')).toMatch(/^15\./)
+    await app.apply({ version: 'v17' }, /1 of 1 servers are ready; the upgrade has failed/)
+    await eventually(() => sql('SHOW server_version')).toMatch(/^16\./)
 
-    await app.apply({ version: 'v15' })
+    await app.apply({ version: 'v16' })
     await untilBackedUp()
     await sql('DROP TABLE obstacle')
-    lastArchiveOf15 = (await app.status()).archive
+    lastArchiveOf16 = (await app.status()).archive
   })
 
   it('moves up a major version with every row that a client has written meanwhile', async () => {
@@ -87,33 +93,33 @@ export function postgresBackupTests(tenant: () => Tenant): void {
         const insert = `INSERT INTO numbers VALUES (${row}); SHOW server_version`
         const version = await sql(insert).catch(() => undefined)
         if (version) acknowledged.push(String(row))
-        if (version?.startsWith('15.')) lastRowOf15 = row
+        if (version?.startsWith('16.')) lastRowOf16 = row
 
         await sleep(1_000)
       }
     }
 
-    await Promise.all([write(), app.apply({ version: 'v16' }).finally(() => end.abort())])
-    expect(await sql('SHOW server_version')).toMatch(/^16\./)
-    expect(lastRowOf15).toBeGreaterThan(0)
+    await Promise.all([write(), app.apply({ version: 'v17' }).finally(() => end.abort())])
+    expect(await sql('SHOW server_version')).toMatch(/^17\./)
+    expect(lastRowOf16).toBeGreaterThan(0)
     expect((await sql(ROWS)).split(',')).toEqual(expect.arrayContaining(acknowledged))
 
     await untilBackedUp()
-    await app.apply({ version: 'v15' }, /^Refused: .*cannot be downgraded/)
-    await app.apply({ version: 'v16' })
+    await app.apply({ version: 'v16' }, /^Refused: .*cannot be downgraded/)
+    await app.apply({ version: 'v17' })
   })
 
   it('restores a time before the upgrade, and names what is wrong with a request', async () => {
-    await restore('v16', { recoveryTime: '2020-01-01 00:00:00+00' }, /outside the backups.* from 2/)
-    await restore('v16', { recoveryTime: earlier }, /set version to v15/)
-    await restore('v15', { recoveryTime: earlier })
+    await restore('v17', { recoveryTime: '2020-01-01 00:00:00+00' }, /outside the backups.* from 2/)
+    await restore('v17', { recoveryTime: earlier }, /set version to v16/)
+    await restore('v16', { recoveryTime: earlier })
     expect(await sql(ITEMS, 'again')).toBe('apple,pear')
     await restored.remove()
   })
 
   it('has the last row of the old version in its archive', async () => {
-    await restore('v15', { serverName: lastArchiveOf15 })
-    expect((await sql(ROWS, 'again')).split(',')).toContain(String(lastRowOf15))
+    await restore('v16', { serverName: lastArchiveOf16 })
+    expect((await sql(ROWS, 'again')).split(',')).toContain(String(lastRowOf16))
     await restored.remove()
   })
 
@@ -124,7 +130,7 @@ export function postgresBackupTests(tenant: () => Tenant): void {
     await app.remove()
 
     const bootstrap = { enabled: true, oldName: 'postgres-source', recoveryTime }
-    await app.apply({ ...SHOP, ...ARCHIVING, version: 'v16', bootstrap })
+    await app.apply({ ...SHOP, ...ARCHIVING, version: 'v17', bootstrap })
     expect(await sql(ITEMS)).toBe('pear,plum')
 
     await untilBackedUp()
