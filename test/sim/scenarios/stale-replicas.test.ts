@@ -165,3 +165,16 @@ it('resyncs a write that a migration target missed when its link to the diskless
     faults.isolate(other)
     await untilWritten(scenario)
   }))
+
+it('names the link that an empty replica needs before it can be used', () =>
+  runScenario({}, async (scenario) => {
+    const { attempt, createVolume, faults, run, wait } = scenario
+    await createVolume('v', { replicas: 2, nodes: ['n1', 'n2'] })
+    faults.cutReplication('n3')
+    await run('MoveReplica', { volume: 'v', fromNode: 'n2', toNode: 'n3', toPool: '' })
+    await wait(10_000)
+
+    expect((await attempt('AttachVolume', { ...ATTACH, node: 'n3' }))?.details).toEqual([
+      'restore the replication link from n3 to n1 or n2, or use it on n1 or n2',
+    ])
+  }))

@@ -97,7 +97,12 @@ function requireLocalData(
   const isComplete = /^(UpToDate|Consistent|Outdated)$/.test(replication?.disk ?? '')
   if (!isComplete) {
     const problem = `its replica there is ${phase}${message ? `, ${message}` : ''}`
-    refuseVolume(volume, `cannot be used on ${node}: ${problem}`, ...remedyForNoData(state, volume))
+    const remedies = [
+      ...remedyForNoData(state, volume),
+      ...remedyForNoSource(state, volume, replica),
+    ]
+
+    refuseVolume(volume, `cannot be used on ${node}: ${problem}`, ...remedies)
   }
 
   // Nobody has to give up a write that an online replica has.
@@ -124,6 +129,15 @@ export function remedyForNoData(state: StateView, volume: Volume): readonly stri
 
   const offline = replicaNodes(volume).filter((node) => !isOnline(state, node))
   return offline.length > 0 ? [`bring ${offline.join(' or ')} back`] : []
+}
+
+/** What ends the wait of a replica that reaches none of those with every write; else empty. */
+function remedyForNoSource(state: StateView, volume: Volume, replica: Replica): readonly string[] {
+  const sources = replicasWithAllWrites(state, volume).map(({ node }) => node)
+  if (sources.length === 0 || sources.some((node) => isConnected(replica, node))) return []
+
+  const names = sources.join(' or ')
+  return [`restore the replication link from ${replica.node} to ${names}, or use it on ${names}`]
 }
 
 /** A diskless writer borrows quorum from any peer, so it cannot keep each write on two disks. */
