@@ -177,3 +177,24 @@ it('takes no copy before the replicas have reported since the last writer', () =
     expect(state().snapshots.get('early')?.status.phase).toBe('Ready')
     expect(checkMoments(world)).toEqual([])
   }))
+
+it('ends a move whose source gives up a snapshot that is still to be transferred', () =>
+  runScenario({}, async (scenario) => {
+    const { faults, run, state, until, wait } = scenario
+    const [source = '', peer] = await createWithSnapshots(scenario, 2)
+    const target = ['n1', 'n2', 'n3'].find((node) => node !== source && node !== peer)!
+
+    faults.cutControl(target)
+    await run('MoveReplica', { ...MOVE, fromNode: source, toNode: target })
+    faults.fillPool(source)
+    await until(() => !holders(scenario, 'scheduled').includes(source))
+    await wait(5_000)
+
+    expect([...state().operations.values()]).toContainEqual(
+      expect.objectContaining({
+        kind: 'VolumeMove',
+        message: expect.stringContaining(`it was deleted on ${source}`),
+      }),
+    )
+    expect(holders(scenario, 'scheduled')).toContain(peer)
+  }))

@@ -199,14 +199,19 @@ function itemsOf(state: StateView, { meta, spec, status }: Volume): readonly Tra
   const items = transfer.snapshotUids.map((uid, index): TransferItem => {
     const snapshot = state.snapshots.get(state.nodeIndex.snapshotByUid(uid) ?? '')
     const copy = snapshot?.status.replicas.find(isOnTarget)
-    const isLost = !snapshot || snapshot.status.phase === 'Deleting'
+
+    // A full pool can evict the source's copy while the snapshot lives on elsewhere.
+    const hasSource =
+      copy?.phase === 'Ready' || (snapshot && copyOn(snapshot, transfer.source.node))
+
+    const isLost = !hasSource || snapshot?.status.phase === 'Deleting'
     return {
       subject: `snapshot ${snapshot?.meta.name ?? uid}`,
       sizeBytes: transfer.snapshotSizesBytes[index]!,
       copiedBytes: copy?.copiedBytes ?? 0,
       isVerified: copy?.phase === 'Ready',
       hasFailed: isLost || copy?.phase === 'Failed',
-      message: isLost ? 'the snapshot was lost' : (copy?.message ?? ''),
+      message: isLost ? `it was deleted on ${transfer.source.node}` : (copy?.message ?? ''),
     }
   })
 
