@@ -270,20 +270,21 @@ function hasLeftWithVm(trial: StateView, subject: string, node: string): boolean
 
 /**
  * In the scratch state of a simulated drain, detaches a moved VM's volumes from its old node,
- * unless another VM there uses them. Returns the names of the detached volumes.
+ * unless another VM there uses them. Returns their names. That includes a volume that is not attached
+ * yet, because its replica must stay for as long as the VM does.
  */
 function releaseVolumesOfMovedVm(trial: ClusterState, move: Move): readonly string[] {
   const disks = trial.virtualMachines.get(moveSubjectName(move))?.status.disks ?? []
   const released = disks.flatMap(({ volume }) => {
-    const record = trial.volumes.get(volume)
     const otherVms = [...trial.nodeIndex.vmsOf(volume)].filter(
       (name) => trial.virtualMachines.get(name)?.status.node === move.fromNode,
     )
 
-    return record && isUsedOn(record, move.fromNode) && otherVms.length === 0 ? volume : []
+    return trial.volumes.has(volume) && otherVms.length === 0 ? volume : []
   })
 
-  trial.apply(released.map(volumeReleaseOn(trial, move.fromNode)), trial.revision)
+  const attached = released.filter((name) => isUsedOn(trial.volumes.get(name)!, move.fromNode))
+  trial.apply(attached.map(volumeReleaseOn(trial, move.fromNode)), trial.revision)
   return released
 }
 

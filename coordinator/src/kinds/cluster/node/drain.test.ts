@@ -1,6 +1,11 @@
-/** How approval affects a running drain. The other drain tests are in `testdata/drain.txt`. */
+/** The approval and order of a drain's moves. The other drain tests are in `testdata/drain.txt`. */
 import { expect, it } from 'vitest'
-import { convergedReport, createPopulatedWorld } from '../../../testing/index.ts'
+import {
+  convergedReport,
+  createPopulatedWorld,
+  vmSpec,
+  volumeDisk,
+} from '../../../testing/index.ts'
 
 it.each([
   [true, 'Skipped'],
@@ -31,3 +36,30 @@ it.each([
     expect(plan.moves[0]!.toNode === toNode).toBe(isApproved)
   },
 )
+
+it('moves the replica of a disk after its VM, even if the disk is not attached yet', () => {
+  const world = createPopulatedWorld()
+  const spec = { sizeBytes: 2 ** 30, storageClass: '', pool: '', replicas: 2, sourceSnapshot: '' }
+  world.run('CreateVolume', 'data', { name: 'data', labels: {}, spec: { ...spec, nodes: [] } })
+
+  for (const node of world.state.nodes.sortedIds()) {
+    world.run('RecordObserved', node, { node, observed: convergedReport(world.state, node) })
+  }
+
+  world.run('CreateVirtualMachine', 'web', {
+    name: 'web',
+    labels: {},
+    tenant: '',
+    volumeUids: [],
+    spec: vmSpec({ disks: [volumeDisk('data')] }),
+  })
+  expect(world.state.volumes.get('data')!.status.attachments ?? []).toEqual([])
+
+  const { node } = world.state.virtualMachines.get('web')!.status
+  const { moves } = world.run('DrainNode', node, { node, concurrency: 0, dryRun: true }).drain!
+
+  expect(moves).toMatchObject([
+    { number: 1, subject: 'vm/web' },
+    { subject: 'volume/data', after: [1] },
+  ])
+})
