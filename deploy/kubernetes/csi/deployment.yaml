@@ -140,7 +140,7 @@ spec:
           resources: *small
           volumeMounts: *socket
         - name: resizer
-          image: registry.k8s.io/sig-storage/csi-resizer:v2.2.1
+          image: registry.k8s.io/sig-storage/csi-resizer:v2.2.0
           args:
             - --csi-address=/run/csi/csi.sock
             # Volumes grow while pods use them.
