@@ -3,6 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import type { LabCluster } from '../cluster.ts'
 import type { Lab } from '../index.ts'
+import { BLOCK, writePastOutdatedPeer } from './outdated-peer.ts'
 import { isEqual, isFullyConnected, isRedundant } from './replicas.ts'
 import { type StorageCluster, startStorageCluster } from './storage-cluster.ts'
 
@@ -18,19 +19,17 @@ afterAll(() => storage?.[Symbol.asyncDispose]())
 const keelson = (command: string) => storage.keelson(command)
 const host = (name: string) => lab.host(name)
 
-const block = 'dd if=/dev/urandom of=/run/keelson/volumes/gap bs=4k count=1 oflag=direct'
-
 /** DRBD finds the loss in the ping before a new data generation, and drops that generation. */
 async function loseBothPeersAtFirstWrite(meanwhile: (writing: Promise<string>) => unknown) {
   lab.cut('n1', 'n2')
   lab.cut('n1', 'n3')
-  const writing = host('n1').ok(block)
+  const writing = host('n1').ok(BLOCK)
   await host('n1').waitFor('drbdsetup show gap | grep -qE "quorum\\s+3;"')
 
   lab.heal('n1', 'n2')
   await meanwhile(writing)
   await writing
-  await host('n1').ok(`${block} seek=1`)
+  await host('n1').ok(`${BLOCK} seek=1`)
 
   lab.heal('n1', 'n3')
   await cluster.untilVolume('gap', isRedundant)
@@ -61,7 +60,7 @@ it('resyncs a peer in full if DRBD has forgotten which writes it lacks', async (
   await cluster.stopAgent('n1', 'KILL')
   lab.cut('n1', 'n2')
   lab.cut('n1', 'n3')
-  const writing = host('n1').ok(block)
+  const writing = host('n1').ok(BLOCK)
   await host('n1').waitFor('drbdsetup show gap | grep -qE "quorum\\s+3;"')
 
   // Without the hold, the writer resumes in the generation that n3 has too.
@@ -69,7 +68,7 @@ it('resyncs a peer in full if DRBD has forgotten which writes it lacks', async (
   await host('n1').waitFor('drbdsetup status gap | grep -q peer-disk:UpToDate')
   await host('n1').ok('drbdsetup resource-options gap --quorum=2 --quorum-minimum-redundancy=2')
   await writing
-  await host('n1').ok(`${block} seek=1`)
+  await host('n1').ok(`${BLOCK} seek=1`)
 
   await cluster.startAgent('n1')
   await cluster.untilVolume('gap', (volume) => !isFullyConnected(volume, 'n1'))
@@ -80,40 +79,14 @@ it('resyncs a peer in full if DRBD has forgotten which writes it lacks', async (
   await keelson('volume detach gap')
 })
 
-/**
- * Without its agent, n1 writes past n3, which is connected and follows it into each generation. n3
- * is Outdated because a resync from n2 is stuck before its start. Returns the end of that resync.
- */
-async function writePastOutdatedPeer(): Promise<() => Promise<string>> {
-  await keelson('volume attach gap --node n1')
-  await cluster.stopAgent('n1', 'KILL')
-
-  const file = '/var/lib/keelson-agent/drbd/gap.res'
-  const stall = 'touch /run/stall; while [ -e /run/stall ]; do sleep 0.2; done; exit 1'
-  const source = await host('n2').ok("drbdsetup status gap -v | grep -oPm1 '(?<=node-id:)\\d+'")
-  await host('n3').ok(`sed -i '/handlers {/a before-resync-target "${stall}";' ${file}
-    drbdsetup invalidate $(drbdadm sh-minor gap) --sync-from-peer-node-id=${source} \\
-      --reset-bitmap=no`)
-  await host('n3').waitFor(`test -e /run/stall && sed -i /before-resync-target/d ${file}`)
-
-  await host('n1').ok(block)
-  await host('n3').waitFor("dmesg | tail | grep -q 'received new current UUID'")
-  await host('n1').ok(`${block} seek=1`)
-  expect(await host('n1').ok('drbdsetup status gap --statistics')).toMatch(
-    /n3 role:Secondary\s+peer-disk:Outdated\s.*out-of-sync:8/,
-  )
-
-  return () => host('n3').ok('rm /run/stall')
-}
-
 it('keeps out a peer that was left Outdated, until the agent of the writer is back', async () => {
-  const endStall = await writePastOutdatedPeer()
+  const endStall = await writePastOutdatedPeer(storage)
   lab.cut('n1', 'n3')
   await host('n1').waitFor('drbdsetup status gap | grep -qE "n3 connection:(Connecting|Stand)"')
   lab.heal('n1', 'n3')
   await endStall()
 
-  await host('n1').ok(`${block} seek=2`)
+  await host('n1').ok(`${BLOCK} seek=2`)
   expect(await host('n1').ok('drbdsetup status gap')).toContain('n3 connection:StandAlone')
 
   await cluster.startAgent('n1')
@@ -123,7 +96,7 @@ it('keeps out a peer that was left Outdated, until the agent of the writer is ba
 })
 
 it('resyncs such a peer before it ends the attachment', async () => {
-  const endStall = await writePastOutdatedPeer()
+  const endStall = await writePastOutdatedPeer(storage)
   await keelson('volume detach gap --no-wait')
 
   await host('n1').ok('dmesg --clear')

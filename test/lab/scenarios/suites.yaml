@@ -20,7 +20,7 @@
       failover,
       failed-disks,
       generations,
-
+      connection-gate,
       replica-safety,
       interrupted-moves,
       random-faults,

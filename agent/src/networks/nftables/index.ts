@@ -1,2 +1,2 @@
 /** Keeps tables of nftables rules loaded, which any firewall on the node can flush. */
-export { createTableKeeper } from './table.ts'
+export { createTableKeeper, type TableKeeper } from './table.ts'

@@ -1,10 +1,12 @@
 /** Loads, restores and removes one table of the family "inet". */
 import { type CommandRunner, findTool } from '@keelson/shared/exec'
 
-/** Both methods are idempotent. */
+/** All methods are idempotent. */
 export interface TableKeeper {
   /** Replaces the table's chains in one transaction, unless the kernel still has exactly these. */
   ensure(chains: string): Promise<void>
+  /** Replaces them in any case, which restarts the timeouts of set elements. */
+  reload(chains: string): Promise<void>
   remove(): Promise<void>
 }
 
@@ -28,11 +30,17 @@ export function createTableKeeper(runner: CommandRunner, name: string): TableKee
     await runner.run({ file: 'nft', args: ['-f', '-'], input, timeoutMs: TIMEOUT_MS })
   }
 
+  async function reload(chains: string): Promise<void> {
+    loaded = undefined
+    await replace(`${table} {\n${chains}\n}\n`)
+  }
+
   return {
+    reload,
     async ensure(chains) {
       if (loaded?.chains === chains && loaded.listing === (await list())) return
 
-      await replace(`${table} {\n${chains}\n}\n`)
+      await reload(chains)
 
       // A flush at this moment must not make the missing table look intact.
       const listing = await list()

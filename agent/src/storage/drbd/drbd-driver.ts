@@ -15,6 +15,7 @@ import { createBringUp } from './bring-up.ts'
 import { createConfigFiles, writeHostInclude } from './config-files.ts'
 import { repairConfigLinks } from './config-links.ts'
 import { demoteRecorded, expireDualPrimary, removeRecorded } from './configure.ts'
+import { type ConnectionGate, startConnectionGate } from './connection-gate.ts'
 import {
   allowsTwoPrimaries,
   createResourceContext,
@@ -90,6 +91,7 @@ export async function createDrbdDriver(options: DrbdDriverOptions): Promise<Repl
   const node = options.host ?? thisNode(runner)
 
   const profile = await node.prepare()
+  const gateTable = await node.findGateTable?.()
   const records = await openRecords(stateDirectory)
   const tools = createDrbdTools(runner)
   const files = createConfigFiles(stateDirectory, tools)
@@ -112,12 +114,16 @@ export async function createDrbdDriver(options: DrbdDriverOptions): Promise<Repl
     onChange() {
       // Resume I/O that was left suspended. Events arrive only after `suspensions` is set below.
       suspensions.resumeLeftOver()
+      void gate?.update()
       options.onChange?.()
     },
     onHelper: (resource, helper) => {
       if (helper === 'split-brain') warn(`DRBD detected a split brain of volume ${resource}`)
     },
-    onComplete: () => suspensions.resumeLeftOver(),
+    onComplete() {
+      suspensions.resumeLeftOver()
+      void gate?.update()
+    },
     warn,
   })
 
@@ -143,8 +149,9 @@ export async function createDrbdDriver(options: DrbdDriverOptions): Promise<Repl
   }
 
   const suspensions = createSuspensions(context)
+  const gate = gateTable && startConnectionGate(context, gateTable)
   await watch.until(() => watch.isComplete(), KERNEL_STATE_TIMEOUT_MS)
-  return assembleDriver(context, suspensions, linkSpeedWatch.stop)
+  return assembleDriver(context, suspensions, gate, linkSpeedWatch.stop)
 }
 
 /**
@@ -154,6 +161,7 @@ export async function createDrbdDriver(options: DrbdDriverOptions): Promise<Repl
 function assembleDriver(
   context: DrbdContext,
   suspensions: ReturnType<typeof createSuspensions>,
+  gate: ConnectionGate | undefined,
   stopLinkWatch: () => void,
 ): ReplicationDriver {
   const { profile, records, watch } = context
@@ -181,6 +189,8 @@ function assembleDriver(
     backingBytes: (sizeBytes) => backingBytes(profile.kind, sizeBytes),
     list: () => (watch.isComplete() ? listResources(context) : undefined),
     pendingChange(config) {
+      gate?.note(config)
+
       // An unsupported configuration counts as pending, so that `ensureResource` runs and throws.
       if (whyUnsupported(profile, config) !== undefined) return whyUnsupported(profile, config)
       return watch.isComplete() ? planNextStep(context, config)?.text : undefined
@@ -193,7 +203,7 @@ function assembleDriver(
 
       // Even a failed call may have enabled dual-primary mode, so always schedule its expiry.
       await queue
-        .run(config.uid, () => reconcileResource(context, config, call))
+        .run(config.uid, () => reconcileResource(context, gate, config, call))
         .finally(dualPrimaryExpiry.follow)
     },
     demoteResource: (uid, call) => changeRecorded(uid, demoteRecorded, call?.signal),
@@ -210,7 +220,7 @@ function assembleDriver(
       stopLinkWatch()
 
       // A background task could otherwise bring up a resource that is taken down later.
-      await Promise.all([dualPrimaryExpiry.stop(), stopRecovery(), suspensions.end()])
+      await Promise.all([dualPrimaryExpiry.stop(), stopRecovery(), suspensions.end(), gate?.stop()])
       await watch.stop()
     },
   }
@@ -260,6 +270,7 @@ async function awaitKernelState({ watch }: DrbdContext, signal?: AbortSignal): P
  */
 async function reconcileResource(
   context: DrbdContext,
+  gate: ConnectionGate | undefined,
   config: ResourceConfig,
   { signal }: ResourceCallOptions,
 ): Promise<void> {
@@ -276,7 +287,11 @@ async function reconcileResource(
     if (next === undefined || stepsRun.has(next.step)) return
 
     stepsRun.add(next.step)
+    gate?.note(config)
     await STEPS[next.step](resource)
+
+    // The gate must stand before the first write, and a frozen writer's peers wait for its setting.
+    if (next.step === 'promote' || next.step === 'setQuorum') await gate?.update()
   }
 }
 

@@ -5,7 +5,8 @@
 import { readFile, readlink, writeFile } from 'node:fs/promises'
 import { hostname } from 'node:os'
 import { KeelsonError } from '@keelson/shared/errors'
-import { type CommandRunner, followLines, type LineStream } from '@keelson/shared/exec'
+import { type CommandRunner, findTool, followLines, type LineStream } from '@keelson/shared/exec'
+import { createTableKeeper, type TableKeeper } from '../../networks/nftables/index.ts'
 import { findHolders, ifExists } from '../pools/index.ts'
 import { type LinkSpeeds, readLinkSpeeds } from './link-speeds.ts'
 import { type DrbdProfile, parseAlgorithms, parseToolsVersion, profileOf } from './versions.ts'
@@ -19,6 +20,8 @@ export interface DrbdNode {
    * either is missing or too old.
    */
   prepare(): Promise<DrbdProfile>
+  /** The table of `connection-gate.ts`, if the prepared module runs no handlers. */
+  findGateTable?(): Promise<TableKeeper | undefined>
   /** Mounts and processes that keep a device open. */
   findHolders(devicePath: string): Promise<readonly string[]>
   readLinkSpeeds(): Promise<LinkSpeeds>
@@ -36,6 +39,7 @@ export function thisNode(runner: CommandRunner): DrbdNode {
       return hostname()
     },
     prepare: () => prepareModule(runner),
+    findGateTable: () => findGateTable(runner),
     findHolders,
     readLinkSpeeds,
     follow: (args, onLine) => followLines({ file: 'drbdsetup', args }, onLine),
@@ -55,7 +59,12 @@ async function prepareModule(runner: CommandRunner): Promise<DrbdProfile> {
   const { stdout } = await runner.run({ file: 'drbdadm', args: ['--version'], timeoutMs: 10_000 })
   const profile = profileOf(moduleVersion, parseToolsVersion(stdout) ?? 'unknown')
 
-  const findings = [await disableUsermodeHelper(), await findMissingAlgorithms()]
+  const findings = [
+    await disableUsermodeHelper(),
+    await findMissingGate(),
+    await findMissingAlgorithms(),
+  ]
+
   const hostLimits = findings.filter((limit) => limit !== undefined)
   const abilities = { ...profile.abilities, limits: [...profile.abilities.limits, ...hostLimits] }
   return { ...profile, abilities }
@@ -89,13 +98,31 @@ async function disableUsermodeHelper(): Promise<string | undefined> {
   )
   if (agentNamespace === hostNamespace) return undefined
 
-  const helper = (await ifExists(readFile(HELPER_PARAMETER_PATH, 'utf8')))?.trim()
+  const helper = await readHelper()
   if (helper === 'disabled') return undefined
   // Newer modules recognize `disabled`. Older ones take it for a missing program, and ignore that.
   return writeFile(HELPER_PARAMETER_PATH, 'disabled').then(
     () => undefined,
     () => `DRBD calls ${helper} of the node, which does not know the volumes: connections may drop`,
   )
+}
+
+async function readHelper(): Promise<string | undefined> {
+  return (await ifExists(readFile(HELPER_PARAMETER_PATH, 'utf8')))?.trim()
+}
+
+async function findMissingGate(): Promise<string | undefined> {
+  if ((await readHelper()) !== 'disabled' || (await findTool('nft'))) return undefined
+  return 'DRBD runs no handlers and nft is missing: a replica can miss writes while the agent is down'
+}
+
+async function findGateTable(runner: CommandRunner): Promise<TableKeeper | undefined> {
+  const table = createTableKeeper(runner, 'keelson-drbd')
+  if ((await readHelper()) === 'disabled') return table
+
+  // Nobody would open a gate that an agent in a container has left.
+  await table.remove()
+  return undefined
 }
 
 /** Returns a warning if the kernel lacks a hash algorithm that replication needs. */
