@@ -92,7 +92,10 @@ it('keeps out a peer that was left Outdated, until the agent is back', async () 
   await writer().ok(`${BLOCK} seek=2`)
   expect(await writer().ok('drbdsetup status gap')).toContain('n3 connection:Connecting')
 
+  // Until its first report, the coordinator shows the writer as it was before it died.
+  await writer().ok('dmesg --clear')
   await cluster.startAgent('n1')
+  await writer().waitFor("dmesg | grep -q 'n3: Resync done'")
   await expectEqualAfterDetach()
 })
 
