@@ -317,6 +317,8 @@ show:
   storage: ${spec.nginx.replicas} × ${spec.size}
   services: ["${name}-haproxy"]
 
+data: { stateless: true }
+
 example:
   size: 50Gi
   external: true

@@ -357,6 +357,8 @@ show:
   version: '${usesNginx ? "ingress-nginx 1.15.1" : "Traefik 3.7.20"}'
   services: ["${name}-controller"]
 
+data: { stateless: true }
+
 example:
   replicas: 3
   resources: { cpu: 2, memory: 1Gi }

@@ -724,6 +724,21 @@ backups:
     schedule: ${spec.backup.schedule}
     failure: ${archiveFailure(existing)}
 
+data:
+  claim: ${existing.?status.?currentPrimary.orValue("")}
+  # A restored app starts from this data, whatever the original started from or was to become.
+  spec: { bootstrap: {}, version: 'v${stored}' }
+
+# CloudNativePG adopts a claim that has no owner, and starts its first server on it.
+restoredClaim:
+  name: ${name}-1
+  labels:
+    cnpg.io/cluster: ${name}
+    cnpg.io/instanceName: ${name}-1
+    cnpg.io/instanceRole: primary
+    cnpg.io/pvcRole: PG_DATA
+  annotations: { cnpg.io/nodeSerial: "1", apps.keelson.io/adopted: "true" }
+
 monitoring:
   job: ${tenant}/${name}
   alerts:

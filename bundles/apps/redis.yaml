@@ -54,6 +54,13 @@ values:
     ${live.?running.?items.orValue([]).filter(pod, spec.authEnabled != pod.spec.containers.exists(c,
     c.?env.orValue([]).exists(variable, variable.name == "REDIS_PASSWORD")))
     .map(pod, pod.metadata.name)}
+  primaries: >-
+    ${live.?running.?items.orValue([])
+    .filter(pod, pod.metadata.?labels[?"redisfailovers-role"].orValue("") == "master")}
+  # The operator could promote an empty server, which would erase the restored one.
+  isSeeding: >-
+    ${isFromBackup && live.?servers.?spec.?replicas.orValue(1) == 1
+    && live.?servers.?status.?readyReplicas.orValue(0) == 0}
 
 reads:
   running: { apiVersion: v1, kind: Pod, metadata: { labels: "${pods}" } }
@@ -82,7 +89,7 @@ objects:
         image: docker.io/library/redis:${releases[spec.version]}-alpine
         resources: ${sizing({}, "t1.nano")}
       redis:
-        replicas: ${spec.replicas}
+        replicas: '${isSeeding ? 1 : spec.replicas}'
         image: docker.io/library/redis:${releases[spec.version]}-alpine
         resources: ${sizes}
         exporter: { enabled: true }
@@ -90,6 +97,8 @@ objects:
           # Full is an error that clients see; more than its memory would end the server.
           - maxmemory ${bytesOf(sizes.limits.memory) / 4 * 3}
           - $if string(spec.size) == "": [appendonly no, save ""]
+          # A backup has only what is on the volume, which the operator lets lag by 15 minutes.
+          - $if string(spec.size) != "": save 60 1
         $if string(spec.size) != "":
           storage:
             persistentVolumeClaim:
@@ -142,6 +151,15 @@ warnings:
   - $if stuck.size() > 0: >-
       authEnabled is not in effect until you delete the pods ${stuck.join(", ")}, which loses data
       that is not on a volume
+
+data:
+  stateless: ${string(spec.size) == ""}
+  $if string(spec.size) != "":
+    claim: '${primaries.size() == 1 ? "redisfailover-persistent-data-" + primaries[0].metadata.name : ""}'
+  $if live.?auth.?data.?password.hasValue():
+    passwords: { redis: "${fromBase64(live.auth.data.password)}" }
+
+restoredClaim: { name: "redisfailover-persistent-data-rfr-${name}-0" }
 
 monitoring:
   job: ${tenant}/${name}

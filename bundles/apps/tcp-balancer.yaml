@@ -212,6 +212,8 @@ monitoring:
 show:
   services: ["${name}-haproxy"]
 
+data: { stateless: true }
+
 example:
   replicas: 3
   resourcesPreset: t1.small

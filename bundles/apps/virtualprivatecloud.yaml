@@ -166,6 +166,8 @@ warnings:
 show:
   version: ${id}
 
+data: { stateless: true }
+
 example:
   subnets:
     - { name: web, cidr: 10.1.0.0/24 }

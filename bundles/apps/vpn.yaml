@@ -150,6 +150,8 @@ show:
     - $if address != "": ["${name}-urls"]
   services: ["${name}-vpn"]
 
+data: { stateless: true }
+
 example:
   replicas: 3
   resourcesPreset: t1.small

@@ -44,6 +44,8 @@ const CHANGES: Readonly<Partial<Record<Role, ReadonlySet<string>>>> = {
     'DeleteVirtualMachine',
     'ReportVirtualMachine',
     'ReportKubeVirt',
+    'ReportApp',
+    'ReportAppRestores',
     'ReportEviction',
     'ReportPodUse',
     'ReportViolations',

@@ -2,7 +2,13 @@
 
 import type { App as ManagedApp } from '@keelson/shared/apps'
 import type { Controller } from '../controllers/index.ts'
-import { APP_POLICIES, createCustomAppController, MANAGED_APPS, managedApp } from './app/index.ts'
+import {
+  APP_POLICIES,
+  createAppRestoreController,
+  createCustomAppController,
+  MANAGED_APPS,
+  managedApp,
+} from './app/index.ts'
 import {
   APPS_GROUP,
   createGroupControllers,
@@ -83,6 +89,7 @@ export function createAllControllers(
       catalogue,
       keptBy: managedApp,
     }),
+    createAppRestoreController(world, catalogue),
     createStorageClassController(world),
     createDefaultClassController(world),
     createStorageProfileController(world),

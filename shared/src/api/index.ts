@@ -40,8 +40,12 @@ export {
 export {
   AnswerQuestionsRequest,
   AnswerQuestionsResponse,
+  AppRestore,
+  AppRestoreResult,
   LayerRefusal,
   LayerServiceService,
+  ReportAppRequest,
+  ReportAppRestoresRequest,
 } from '../gen/keelson/layer/v1/layer.ts'
 // The generator repeats these helpers in every file; naming one set settles which is meant.
 export {

@@ -31,6 +31,8 @@ export interface Instance {
   /** Tells the app from earlier ones of its name; absent before it is created. */
   readonly uid?: string | undefined
   readonly spec: Readonly<Record<string, unknown>>
+  /** It was created on the volume of a backup. */
+  readonly isFromBackup?: boolean
   /** What it became and reads, as the API server has it, by the names that its file gives them. */
   readonly live: Readonly<Record<string, unknown>>
   /** Previously generated passwords; if omitted, new ones are generated. */
@@ -63,6 +65,8 @@ export interface Rendered {
   readonly services: readonly string[]
   /** Absent unless the app backs itself up. */
   readonly backups: AppBackups | undefined
+  /** What a backup to one of Keelson's targets saves. */
+  readonly data: AppData
   /** What else is to be known at a glance; each may be empty. */
   readonly glance: Readonly<Record<AppRuntimeSummary, string>>
 }
@@ -73,6 +77,18 @@ export interface AppBackups {
   readonly schedule: string
   /** Why the last attempt failed; empty if it did not. */
   readonly failure: string
+}
+
+/** The section `data` of a definition. */
+export interface AppData {
+  /** The claim from which the app can start; empty while it has none, and absent if it cannot. */
+  readonly claim?: string
+  /** The app keeps no data. */
+  readonly stateless?: boolean
+  /** Fields that replace those of the saved spec. */
+  readonly spec?: Readonly<Record<string, unknown>>
+  /** Passwords that are in use in place of the generated ones. */
+  readonly passwords?: Readonly<Record<string, string>>
 }
 
 const SUMMARIES = [
@@ -116,6 +132,8 @@ export interface App {
   render(instance: Instance): Rendered
   /** Objects without an owner that are deleted with the app. */
   cleanup(instance: Pick<Instance, 'name' | 'namespace'>): readonly Selection[]
+  /** The claim in which its operator finds restored data; undefined if there is none. */
+  restoredClaim(instance: Pick<Instance, 'name' | 'namespace'>): AppObject['metadata'] | undefined
 }
 
 const REQUIRED = ['kind', 'plural', 'prefix', 'description', 'spec', 'objects', 'ready'] as const
@@ -132,6 +150,8 @@ const OPTIONAL = [
   'show',
   'warnings',
   'backups',
+  'data',
+  'restoredClaim',
   'monitoring',
   'cleanup',
   'example',
@@ -142,10 +162,11 @@ type Source = Readonly<Record<(typeof REQUIRED)[number], unknown>> &
 
 /** Variables that do not depend on the spec or the cluster. */
 const IDENTITY: VariableTypes = { name: 'string', tenant: 'string', labels: 'map<string, string>' }
-/** Variables of all templates but `cleanup`. */
+/** Variables of all templates but `cleanup` and `restoredClaim`. */
 const COMMON: VariableTypes = {
   ...IDENTITY,
   formerUsers: 'list<string>',
+  isFromBackup: 'bool',
   live: 'map<string, dyn>',
   platform: 'map<string, dyn>',
   uid: 'string',
@@ -216,9 +237,18 @@ function build(source: Source, mistakes: YamlDiagnostic[]): App {
   const show = templates.tree(source.show ?? {}, ['show'], types)
   const warnings = templates.tree(source.warnings ?? [], ['warnings'], types)
   const backups = templates.tree(source.backups ?? {}, ['backups'], types)
+  const data = templates.tree(source.data ?? {}, ['data'], types)
+  const restoredClaim = templates.tree(source.restoredClaim, ['restoredClaim'], IDENTITY)
   const monitoring = templates.tree(source.monitoring, ['monitoring'], types)
   const cleanup = templates.tree(source.cleanup ?? [], ['cleanup'], IDENTITY)
   mistakes.push(...templates.mistakes)
+
+  if (
+    source.restoredClaim === undefined &&
+    JSON.stringify(source.data ?? {}).includes('"claim":')
+  ) {
+    mistakes.push({ path: ['data'], message: 'a saved claim needs "restoredClaim"' })
+  }
 
   if (source.testStatus !== undefined && !TEST_STATUSES.includes(source.testStatus)) {
     mistakes.push({ path: ['testStatus'], message: `must be one of ${TEST_STATUSES.join(', ')}` })
@@ -237,6 +267,7 @@ function build(source: Source, mistakes: YamlDiagnostic[]): App {
       Object.entries({
         ...identityOf(instance),
         formerUsers: formerUsers(passwords, previousUsers, usersOf(instance)),
+        isFromBackup: instance.isRestored ?? false,
         live: toCelValueWithDefaults(live),
         platform: toCelValueWithDefaults(platform),
         spec: toCelValueWithDefaults(spec, schema),
@@ -258,6 +289,8 @@ function build(source: Source, mistakes: YamlDiagnostic[]): App {
     testStatus: String(source.testStatus ?? ''),
     example: (source.example ?? {}) as Scope,
     cleanup: (instance) => cleanup(identityOf(instance)) as readonly Selection[],
+    restoredClaim: (instance) =>
+      restoredClaim(identityOf(instance)) as AppObject['metadata'] | undefined,
     reads: (instance) =>
       orRefuse(() => reads(variablesOf(instance)) as Readonly<Record<string, AppObject>>),
     render: (instance) =>
@@ -304,6 +337,7 @@ function build(source: Source, mistakes: YamlDiagnostic[]): App {
           secrets,
           services: shown.services ?? [],
           backups: 'schedule' in saving ? { schedule: '', failure: '', ...saving } : undefined,
+          data: data(variables) as AppData,
           glance: glance as Rendered['glance'],
         }
       }),

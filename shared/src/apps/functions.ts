@@ -27,6 +27,9 @@ export function withFunctions(
     .registerFunction('json(dyn): string', (value) => JSON.stringify(celToJson(value)))
     .registerFunction('merged(dyn, dyn): dyn', deepMergeMaps)
     .registerFunction('base64(string): string', (text) => Buffer.from(text).toString('base64'))
+    .registerFunction('fromBase64(string): string', (text) =>
+      Buffer.from(text, 'base64').toString(),
+    )
     .registerFunction('sha256(string): string', (text) =>
       createHash('sha256').update(text).digest('hex'),
     )

@@ -517,7 +517,7 @@ export const reportKubeVirt: Method<{ readonly installed?: boolean }, ReportKube
   answer: () => ReportKubeVirtResponseShape,
 }
 
-export const createBackup: Method<{ readonly name?: string; readonly target?: string; readonly volume?: string; readonly virtualMachine?: string; readonly full?: boolean; readonly labels?: Readonly<Record<string, string>>; readonly dryRun?: boolean }, CreateBackupResponse> = {
+export const createBackup: Method<{ readonly name?: string; readonly target?: string; readonly volume?: string; readonly virtualMachine?: string; readonly full?: boolean; readonly labels?: Readonly<Record<string, string>>; readonly dryRun?: boolean; readonly app?: string }, CreateBackupResponse> = {
   path: '/keelson.v1.BackupService/CreateBackup',
   answer: () => CreateBackupResponseShape,
 }
@@ -1976,6 +1976,7 @@ export interface RestoreBackupResponse {
   readonly virtualMachine?: model.VirtualMachine
   readonly operation: string
   readonly notes: readonly string[]
+  readonly app?: string
 }
 
 export interface VerifyBackupResponse {
@@ -4772,6 +4773,7 @@ const BackupSpecShape: Shape = {
   volume: '',
   virtualMachine: '',
   full: false,
+  app: { maybe: '' },
 }
 
 const BackupStatusShape: Shape = {
@@ -4787,6 +4789,7 @@ const BackupStatusShape: Shape = {
   orderedAt: { maybe: TIME },
   formerTenant: { maybe: '' },
   formerTenantUid: { maybe: '' },
+  lacksData: { maybe: false },
 }
 
 const BackupDiskShape: Shape = {
@@ -4820,6 +4823,7 @@ const RestoreBackupResponseShape: Shape = {
   virtualMachine: { maybe: () => VirtualMachineShape },
   operation: '',
   notes: [''],
+  app: { maybe: '' },
 }
 
 const VerifyBackupResponseShape: Shape = {
@@ -5048,6 +5052,7 @@ const BackupCoverageShape: Shape = {
   overdue: false,
   unavailableCount: { maybe: 0 },
   lastFullReadAt: { maybe: TIME },
+  specOnly: { maybe: false },
 }
 
 const BackupSummaryShape: Shape = {

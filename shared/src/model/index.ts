@@ -2,6 +2,7 @@
 // Most types are generated from the API definitions; those that extend them are in this module.
 export type * from '../gen/model/index.ts'
 export * from '../gen/model/options.ts'
+export * from './app-id.ts'
 export { BGP_PASSWORD } from './bgp.ts'
 export * from './certificates.ts'
 export type { JoinToken, UserToken } from './cluster.ts'

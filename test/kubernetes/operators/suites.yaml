@@ -2,7 +2,7 @@
 # After a change, run `make test-status`.
 
 - integration: Managed apps
-  suites: [apps, clickhouse, kafka, redis, upgrade]
+  suites: [apps, app-backups, clickhouse, kafka, redis, upgrade]
   real: Operators, servers, clients
   simulated: ClickHouse Keeper
   versions: [kubernetes]

@@ -9,6 +9,9 @@ import { list, show } from './running.ts'
 import { test } from './test.ts'
 import { wait } from './wait.ts'
 
+export { qualifiedAppName } from './kind.ts'
+export { waitUntilReady } from './wait.ts'
+
 export const app: VerbGroup = {
   name: 'app',
   summary: 'manage apps such as databases, and their definitions',

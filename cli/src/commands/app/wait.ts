@@ -26,14 +26,18 @@ export const wait: Verb = defineVerb({
   args: { app: appArgument },
   examples: ['app wait tenant-shop/Postgres/db --timeout 5m'],
   async run({ args, session }) {
-    const request = { ...parseAppReference(args.app), withSpec: false }
-    const client = await session.client()
-    const response = await client.call(AppServiceService.getApp, request)
-
-    const app = await waitForApp(session, response.app!, 'ready')
+    const app = await waitUntilReady(session, args.app)
     await session.print(detailView(appKind, app, GetAppResponse.toJSON({ app })))
   },
 })
+
+/** Waits for the app with this ID. */
+export async function waitUntilReady(session: Session, id: string): Promise<App> {
+  const request = { ...parseAppReference(id), withSpec: false }
+  const client = await session.client()
+  const { app } = await client.call(AppServiceService.getApp, request)
+  return waitForApp(session, app!, 'ready')
+}
 
 /** Returns the last state seen. Raises the errors of `waitFor`. */
 export function waitForApp(session: Session, initial: App, goal: 'gone' | 'ready'): Promise<App> {

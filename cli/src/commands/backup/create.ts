@@ -1,6 +1,6 @@
-/** `keelson backup create`: back up a volume or a whole VM. */
+/** `keelson backup create`: back up a volume, a whole VM or a managed app. */
 import { BackupServiceService, CreateBackupResponse } from '@keelson/shared/api'
-import { localName, scopeOf } from '@keelson/shared/model'
+import { appNamePrefix, localName, scopeOf } from '@keelson/shared/model'
 import { usageError } from '../../errors/index.ts'
 import { inTenant, tenantFlag } from '../../noun/index.ts'
 import {
@@ -19,21 +19,23 @@ import {
   toggle,
   waitFlags,
 } from '../../verb/index.ts'
-import { backupKind } from './kind.ts'
+import { backupKind, LACKS_DATA } from './kind.ts'
 import { waitForBackup } from './wait.ts'
 
 /** `backup create`. */
 export const create = defineVerb({
   name: 'create',
-  summary: 'back up a volume or a whole VM',
+  summary: 'back up a volume, a whole VM or a managed app',
   description:
     'The source stays in use. A VM backup has all disks from one point in time, the spec and ' +
-    'the networks. After the first backup, only changed blocks are read on thin LVM, ZFS and ' +
+    "the networks. An app's backup has its spec and passwords, and for Postgres and Redis its " +
+    'data. After the first backup, only changed blocks are read on thin LVM, ZFS and ' +
     'file pools with reflinks. To cancel a backup, delete it.',
   args: { name: optionalArgument('name of the backup (default: the source and the UTC time)') },
   flags: {
     volume: text('name', 'volume to back up', { complete: 'volume' }),
     vm: text('name', 'VM to back up', { complete: 'vm' }),
+    app: text('app', 'managed app to back up, such as tenant-shop/Postgres/db'),
     target: text('name', 'backup target (default: the only writable one)', {
       complete: 'backup-target',
     }),
@@ -44,12 +46,19 @@ export const create = defineVerb({
     ...mutationFlags,
     ...waitFlags,
   },
-  examples: ['backup create --volume data', 'backup create web-monday --vm web --target offsite'],
+  examples: [
+    'backup create --volume data',
+    'backup create web-monday --vm web --target offsite',
+    'backup create --app tenant-shop/Postgres/db',
+  ],
   async run({ args, flags, session }) {
-    const { dryRun, full, target = '', vm = '', volume = '' } = flags
-    if ((vm === '') === (volume === '')) throw usageError('pass either --volume or --vm')
+    const { app, dryRun, full, target = '', vm = '', volume = '' } = flags
+    if ([app, vm, volume].filter(Boolean).length !== 1) {
+      throw usageError('pass one of --volume, --vm and --app')
+    }
 
-    const name = args.name ?? timestampedName(vm || volume, session.terminal.clock.now())
+    const source = app ? appNamePrefix(app) : vm || volume
+    const name = args.name ?? timestampedName(source, session.terminal.clock.now())
     const tenant = scopeOf(inTenant(flags.tenant, name)) || undefined
     const client = await session.client()
     const request = {
@@ -57,6 +66,7 @@ export const create = defineVerb({
       target,
       volume: inTenant(tenant, volume),
       virtualMachine: inTenant(tenant, vm),
+      app,
       full,
       labels: { ...flags.label },
       dryRun,
@@ -73,6 +83,8 @@ export const create = defineVerb({
     }
 
     const begun = requireResponseField(response.backup, `backup "${name}"`)
+    if (begun.status?.lacksData) session.progress.warn(`${app}: ${LACKS_DATA}`)
+
     const backup = flags.wait ? await waitForBackup(session, begun, 'ready') : begun
     const json = CreateBackupResponse.toJSON({ ...response, backup })
     await session.print(rowView(backupKind, backup, json))

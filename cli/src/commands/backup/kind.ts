@@ -9,8 +9,12 @@ export function backupPhase({ status }: Backup): string {
   return phase === 'Ready' && status?.damaged ? 'Damaged' : phase
 }
 
-/** "vm/web" or "volume/data". */
+/** Said of an app's backup that has none of its data. */
+export const LACKS_DATA = 'the backup has only its spec and passwords, not its data'
+
+/** "vm/web", "volume/data" or "app/tenant-shop/Postgres/db". */
 export function sourceOf({ spec }: Backup): string {
+  if (spec?.app) return `app/${spec.app}`
   return spec?.virtualMachine ? `vm/${spec.virtualMachine}` : `volume/${spec?.volume}`
 }
 
@@ -22,6 +26,7 @@ function total({ status }: Backup, field: 'sizeBytes' | 'layerBytes'): string {
 
 function typeOf({ status }: Backup): string {
   if (!status?.completedAt) return ''
+  if (status.disks.length === 0) return 'spec only'
   return status.disks.some(({ layers }) => layers > 1) ? 'incremental' : 'full'
 }
 

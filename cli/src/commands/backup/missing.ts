@@ -1,11 +1,18 @@
-/** Lists the backups, VMs and volumes of the cluster for `backup restore --all`. */
-import type { Backup, ObjectMeta } from '@keelson/shared/api'
-import { KeelsonError } from '@keelson/shared/errors'
+/** Lists the backups, VMs, apps and volumes of the cluster for `backup restore --all`. */
+import {
+  AppServiceService,
+  type Backup,
+  ListAppsRequest,
+  type ObjectMeta,
+} from '@keelson/shared/api'
+import { listPages } from '@keelson/shared/client'
+import { isCode, KeelsonError } from '@keelson/shared/errors'
 import { listAll } from '../../noun/index.ts'
 import type { Session } from '../../verb/index.ts'
-import { keyOf, planRecovery, type RecoveryOptions } from './recovery-plan.ts'
+import { qualifiedAppName } from '../app/index.ts'
+import { keyOf, keyOfApp, planRecovery, type RecoveryOptions } from './recovery-plan.ts'
 
-/** The newest good backup of each missing VM, and of each missing volume that is not their disk. */
+/** The newest good backup of each missing VM and app, and of each missing volume that is no disk. */
 export async function backupsOfMissing(
   session: Session,
   options: RecoveryOptions,
@@ -38,8 +45,38 @@ export async function backupsOfMissing(
     }
   }
 
+  const savedApps = items.flatMap(({ spec }) => spec?.app ?? [])
+  for (const id of await appsToLeave(session, savedApps)) covered.add(keyOfApp(id))
+
   const { backups, warnings } = planRecovery(items, covered, options)
   for (const warning of warnings) session.progress.warn(warning)
   if (backups.length === 0) session.progress.note('nothing to restore')
   return backups
+}
+
+/** The apps that exist, or all saved ones while there is no Kubernetes to restore them in. */
+async function appsToLeave(session: Session, saved: readonly string[]): Promise<readonly string[]> {
+  if (saved.length === 0) return []
+
+  try {
+    const client = await session.client()
+    const { items } = await listPages(
+      (pageSize, pageToken) =>
+        client.call(
+          AppServiceService.listApps,
+          ListAppsRequest.fromPartial({ pageSize, pageToken }),
+        ),
+      ({ apps }) => apps,
+    )
+
+    return items.map(qualifiedAppName)
+  } catch (error) {
+    if (!isCode(error, 'FAILED_PRECONDITION')) throw error
+
+    session.progress.warn(
+      'skipping the backups of apps, because Kubernetes is not running; repeat this command after keelson platform install',
+    )
+
+    return saved
+  }
 }

@@ -1,6 +1,6 @@
 import { Backup } from '@keelson/shared/api'
 import { expect, it } from 'vitest'
-import { planRecovery, type RecoveryOptions } from './recovery-plan.ts'
+import { keyOfApp, planRecovery, type RecoveryOptions } from './recovery-plan.ts'
 
 const DELETED = { sourceDeletedAt: new Date(9) }
 
@@ -56,4 +56,27 @@ it("recovery planning fails if the plan would miss a volume's newest data, or wo
   expect(() => plan([backup('vm', 1), backup('own', 2)])).toThrow('newest data')
   expect(() => plan([backup('own', 1), backup('vm', 2, DELETED)])).toThrow('newest data')
   expect(() => plan([backup('own', 1, DELETED)])).toThrow('were deleted')
+})
+
+it('restores the newest backup of each missing app, unless it would come back empty', () => {
+  const ofApp = (app: string, time: number, status = {}) =>
+    Backup.fromJSON({
+      meta: { name: `${app}-${time}`, createdAt: new Date(time) },
+      spec: { app: `tenant-shop/Postgres/${app}` },
+      status: { phase: 'BACKUP_PHASE_READY', ...status },
+    })
+
+  const backups = [
+    ofApp('db', 1),
+    ofApp('db', 2),
+    ofApp('up', 3),
+    ofApp('q', 4, { lacksData: true }),
+  ]
+
+  const existing = new Set([keyOfApp('tenant-shop/Postgres/up')])
+
+  expect(planRecovery(backups, existing, { includeDeleted: false })).toEqual({
+    backups: ['db-2'],
+    warnings: [expect.stringContaining('for an empty app: keelson backup restore q-4')],
+  })
 })

@@ -2,7 +2,7 @@
 import type { Backup, ObjectMeta } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
 import { localName } from '@keelson/shared/model'
-import { backupPhase, sourceOf } from './kind.ts'
+import { backupPhase, LACKS_DATA, sourceOf } from './kind.ts'
 
 /** The flags that affect the choice. */
 export interface RecoveryOptions {
@@ -27,7 +27,11 @@ export function keyOf(
   return `${kind}/${owner?.tenant ?? ''}/${localName(name)}`
 }
 
+/** Identifies an app. */
+export const keyOfApp = (id: string): string => `App/${id}`
+
 function sourceKey({ meta, spec }: Backup): string {
+  if (spec?.app) return keyOfApp(spec.app)
   return spec?.virtualMachine
     ? keyOf('VirtualMachine', meta, spec.virtualMachine)
     : keyOf('Volume', meta, spec?.volume)
@@ -51,7 +55,7 @@ export function planRecovery(
   { includeDeleted, prefer }: RecoveryOptions,
 ): RecoveryPlan {
   const warnings: string[] = []
-  const newest = newestOfMissing(backups, existing, warnings)
+  const newest = withoutEmptyApps(newestOfMissing(backups, existing, warnings), warnings)
   const deleted = newest.filter(({ status }) => status?.sourceDeletedAt && !includeDeleted)
   const wanted = newest.filter((backup) => !deleted.includes(backup))
   if (wanted.length === 0 && deleted.length > 0) {
@@ -114,6 +118,18 @@ function newestOfMissing(
   }
 
   return [...newest.values()]
+}
+
+/** An app that came back empty would look recovered, so that needs a request by name. */
+function withoutEmptyApps(backups: readonly Backup[], warnings: string[]): readonly Backup[] {
+  const specs = backups.filter(({ status }) => status?.lacksData && !status.sourceDeletedAt)
+  for (const backup of specs) {
+    warnings.push(
+      `${sourceOf(backup)}: skipped because ${LACKS_DATA}; for an empty app: keelson backup restore ${nameOf(backup)}`,
+    )
+  }
+
+  return backups.filter(({ status }) => !status?.lacksData)
 }
 
 function refuseConflicts(conflicts: readonly string[]): never {

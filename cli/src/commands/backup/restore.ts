@@ -1,4 +1,4 @@
-/** `keelson backup restore`: restore a backup to a new volume or VM, or over its VM. */
+/** `keelson backup restore`: restore a backup to a new volume, VM or app, or over its VM. */
 import {
   BackupServiceService,
   type RestoreBackupRequest,
@@ -23,6 +23,7 @@ import {
   toggle,
   waitFlags,
 } from '../../verb/index.ts'
+import { waitUntilReady } from '../app/index.ts'
 import { waitForOperation } from '../operation/index.ts'
 import { copyFlags } from '../volume/index.ts'
 import { backupsOfMissing } from './missing.ts'
@@ -31,24 +32,25 @@ import { restoreInPlace } from './restore-in-place.ts'
 /** `backup restore`. */
 export const restore = defineVerb({
   name: 'restore',
-  summary: 'restore a backup to a new volume or VM, or over its VM',
+  summary: 'restore a backup to a new volume, VM or app, or over its VM',
   description:
     'With --in-place, the VM is snapshotted, and then the backup overwrites its disks. ' +
-    'Otherwise nothing is overwritten. A VMInstance is restored with its VMDisks. ' +
+    'Otherwise nothing is overwritten. A VMInstance is restored with its VMDisks, and an app with ' +
+    'its passwords. ' +
     'A VM that is restored under its original name gets its UUID and ' +
     'addresses back; under another name it gets new ones, and no traffic from load ' +
     'balancers. Missing overlay networks are created ' +
     'with their routers, security groups and load balancers. For disaster recovery, --all ' +
-    'restores the newest backup of every VM and volume that does not exist.',
+    'restores the newest backup of every VM, app and volume that does not exist.',
   args: { name: optionalArgument('name of the backup', 'backup') },
   flags: {
-    name: text('name', "name of the new volume or VM (default: the source's name)"),
-    disk: text('name', 'restore only this disk of a VM, to a volume'),
+    name: text('name', "name of the new volume, VM or app (default: the source's name)"),
+    disk: text('name', 'restore only this disk of a VM, or the disk data of an app, to a volume'),
     inPlace: toggle("overwrite the disks of the backup's VM, after taking a snapshot"),
     restart: toggle('with --in-place, shut a running VM down first and start it afterward'),
     ...safeRetryFlags,
-    all: toggle('restore every missing VM and volume'),
-    includeDeleted: toggle('with --all, also restore VMs and volumes that were deleted'),
+    all: toggle('restore every missing VM, app and volume'),
+    includeDeleted: toggle('with --all, also restore sources that were deleted'),
     prefer: choice(
       ['vm', 'volume'],
       "with --all, the backup to use for a VM's disk that has a newer one of its own",
@@ -135,7 +137,10 @@ async function begin(
   const client = await session.client()
   const begun = await client.callOnce(BackupServiceService.restoreBackup, request, requestId)
   const name = (begun.virtualMachine ?? begun.volume)?.meta?.name ?? ''
-  const subject = `${begun.virtualMachine ? 'vm' : 'volume'}/${name}`
+  const subject = begun.app
+    ? `app/${begun.app}`
+    : `${begun.virtualMachine ? 'vm' : 'volume'}/${name}`
+
   for (const note of begun.notes) session.progress.note(`${subject}: ${note}`)
   const view = (outcome: string, response: RestoreBackupResponse): View =>
     outcomeView(
@@ -148,6 +153,11 @@ async function begin(
 
   return async () => {
     const { message } = await waitForOperation(session, begun.operation)
+    if (begun.app) {
+      await waitUntilReady(session, begun.app)
+      return view('restored', begun)
+    }
+
     if (!begun.virtualMachine) {
       const { volume } = await client.call(VolumeServiceService.getVolume, { name })
       return view('restored', { ...begun, volume })

@@ -1,4 +1,4 @@
-/** `keelson backup status`: show the newest backup and last restore of each VM and volume. */
+/** `keelson backup status`: show the newest backup and last restore of each source. */
 import {
   type BackupCoverage,
   ListBackupCoverageResponse,
@@ -20,6 +20,7 @@ function columns(nowMs: number): readonly Column<BackupCoverage>[] {
     { title: 'SOURCE', cell: ({ subject }) => subject },
     { title: 'TENANT', cell: ({ tenant }) => tenant },
     { title: 'STATE', cell: stateOf, tone: (state) => (state === 'OK' ? 'good' : 'warning') },
+    { title: 'SAVES', cell: ({ specOnly }) => (specOnly ? 'spec' : 'data') },
     { title: 'SCHEDULED', cell: ({ scheduled }) => yesNo(scheduled) },
     { title: 'BACKUPS', cell: ({ backupCount }) => count(backupCount), right: true },
     { title: 'NEWEST', cell: ({ lastBackupAt }) => age(lastBackupAt, nowMs) },
@@ -31,11 +32,11 @@ function columns(nowMs: number): readonly Column<BackupCoverage>[] {
 /** `backup status`. */
 export const status = defineVerb({
   name: 'status',
-  summary: 'show the newest backup, last full read and last restore of each VM and volume',
+  summary: 'show the newest backup, last full read and last restore of each VM, app and volume',
   description:
     'Only backups that can be restored count: not damaged ones, or those in a failed target. ' +
     'A backup is overdue once its schedule has been due twice since the newest good one. ' +
-    'Without a schedule, it is stale after 8 days. VMs and volumes ' +
+    'Without a schedule, it is stale after 8 days. Sources ' +
     'with the label keelson.io/no-backup=true are left out.',
   flags: {
     atRisk: toggle('show only sources whose backup is missing, unavailable, overdue or stale'),

@@ -6,6 +6,7 @@ import { Facts, QueryView, Section, Table } from '../../components/index.ts'
 import { useEvents, useQuery } from '../../data/index.ts'
 import { ago, countWithNoun, formatDateTime } from '../../format.ts'
 import { routeHref } from '../../route.ts'
+import { AppBackups } from '../backup/index.ts'
 import { Detail, History } from '../resource-list/index.ts'
 import { Secrets } from './secrets.tsx'
 import { appStatusLabel } from './state.ts'
@@ -20,7 +21,7 @@ export function AppDetail({ name: place }: { readonly name: string }) {
   const app = answer.value?.app
   return (
     <Detail page="apps" name={`${kind} ${name}`} said={app && appStatusLabel(app)}>
-      <QueryView of={answer}>{({ app }) => app && <Parts of={app} />}</QueryView>
+      <QueryView of={answer}>{({ app }) => app && <Parts id={place} of={app} />}</QueryView>
       <History of={useEvents(8, `app/${place}`)} />
     </Detail>
   )
@@ -32,7 +33,7 @@ const notesOn = ({ status }: App) =>
     (one) => one.message !== '' && (one.type === 'Ready') !== (one.status === 'True'),
   )
 
-function Parts({ of: app }: { readonly of: App }) {
+function Parts({ id, of: app }: { readonly id: string; readonly of: App }) {
   const { archive, endpoints, lastBackupAt, objects, secrets, storage, version } = app.status
   const { recoverableSince } = app.status
   const { tenant } = app.meta
@@ -54,7 +55,7 @@ function Parts({ of: app }: { readonly of: App }) {
           ['Test status', app.status.testStatus ?? '–'],
           ['Disks', storage || '–'],
           [
-            'Last backup',
+            'Last backup to S3',
             lastBackupAt === undefined
               ? 'none'
               : `${formatDateTime(lastBackupAt)} UTC, ${ago(lastBackupAt)}`,
@@ -77,6 +78,7 @@ function Parts({ of: app }: { readonly of: App }) {
         ]}
       />
       <Secrets of={app} names={secrets} />
+      <AppBackups id={id} of={app} />
       {objects.length > 0 && (
         <Section title="Resources" note={countWithNoun(objects.length, 'object')}>
           <Table

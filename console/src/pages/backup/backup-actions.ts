@@ -1,5 +1,5 @@
 /** Forms that create, restore, verify, assign and delete backups. */
-import { type Backup, localName } from '@keelson/shared/model'
+import { appNamePrefix, type Backup, localName, parseAppId } from '@keelson/shared/model'
 import {
   assignBackup,
   callApi,
@@ -73,28 +73,39 @@ export const CREATE_BACKUP: Action<Managed> = {
   done: 'started',
   method: 'CreateBackup',
   fieldsOf: () => [...SOURCE_FIELDS, ...backupFields('backup')],
-  commandOf: (_, { full, name = '', target, vm, volume }) =>
-    cli('backup create', [name], { vm, volume, target, full: Boolean(full) }),
-  async run(_, { full, name = '', target = '', vm = '', volume = '' }, dryRun) {
-    const request = { name, target, virtualMachine: vm, volume, full: Boolean(full), dryRun }
+  commandOf: (_, { app, full, name = '', target, vm, volume }) =>
+    cli('backup create', [name], { app, vm, volume, target, full: Boolean(full) }),
+  async run(_, { app, full, name = '', target = '', vm = '', volume = '' }, dryRun) {
+    const source = { virtualMachine: vm, volume, ...(app && { app }) }
+    const request = { name, target, ...source, full: Boolean(full), dryRun }
     const backup = (await callApi(createBackup, request)).backup!
-    const disks = countWithNoun(backup.status.disks.length, 'disk')
-    return `${vm || volume} (${disks}, ${backupSize(backup)}) to ${backup.spec.target}`
+
+    const { length } = backup.status.disks
+    const content =
+      length > 0
+        ? `${countWithNoun(length, 'disk')}, ${backupSize(backup)}`
+        : 'only its spec and passwords'
+
+    return `${app || vm || volume} (${content}) to ${backup.spec.target}`
   },
 }
 
-/** Backs up one given VM or volume. */
-export function backUpAction(kind: 'vm' | 'volume', name: string): Action<Managed> {
+/** Backs up one given VM, app or volume. */
+export function backUpAction(kind: 'app' | 'vm' | 'volume', name: string): Action<Managed> {
   return {
     ...CREATE_BACKUP,
     title: 'Back up',
     preset: { [kind]: name },
-    fieldsOf: () => backupFields(name),
+    fieldsOf: () => backupFields(kind === 'app' ? appNamePrefix(name) : name),
   }
 }
 
 function restoreFields({ spec, status }: Backup): Field[] {
-  const source = localName(spec.virtualMachine || spec.volume)
+  const source = spec.app
+    ? parseAppId(spec.app).name
+    : localName(spec.virtualMachine || spec.volume)
+
+  const otherNoun = spec.app ? 'app' : 'volume'
   const isVm = spec.virtualMachine !== ''
   return [
     {
@@ -109,7 +120,7 @@ function restoreFields({ spec, status }: Backup): Field[] {
       when: () => isVm,
     },
     {
-      ...nameField(isVm ? 'VM' : 'volume', `${source.slice(0, 54)}-restored`),
+      ...nameField(isVm ? 'VM' : otherNoun, `${source.slice(0, 54)}-restored`),
       hint: isVm
         ? `Under the name ${source}, a deleted VM gets its addresses back`
         : 'Nothing is overwritten',
@@ -147,8 +158,9 @@ export const BACKUP_ACTIONS: readonly Action<Backup>[] = [
       }),
     async run({ meta }, { disk = '', name = '', start, storageClass = '' }, dryRun) {
       const request = { backup: meta.name, name, disk, storageClass, start: Boolean(start), dryRun }
-      const { notes, virtualMachine } = await callApi(restoreBackup, request)
-      return [`to the new ${virtualMachine ? 'VM' : 'volume'} ${name}`, ...notes].join('; ')
+      const { app, notes, virtualMachine } = await callApi(restoreBackup, request)
+      const noun = app ? 'app' : 'volume'
+      return [`to the new ${virtualMachine ? 'VM' : noun} ${name}`, ...notes].join('; ')
     },
   },
   RESTORE_IN_PLACE,

@@ -1,4 +1,4 @@
-/** The page that lists the backups of VMs and volumes. */
+/** The page that lists the backups of VMs, apps and volumes. */
 import type { Backup, BackupDisk } from '@keelson/shared/model'
 import { getBackup, listBackups } from '@keelson/shared/web'
 import type { JSX } from 'preact'
@@ -15,6 +15,11 @@ const DISKS: readonly Column<BackupDisk>[] = [
   ['Read', ({ layerBytes }) => bytes(layerBytes), 'num'],
 ]
 
+function sourceOf({ spec }: Backup): string {
+  if (spec.app) return `app/${spec.app}`
+  return spec.volume ? `volume/${spec.volume}` : `vm/${spec.virtualMachine}`
+}
+
 function Contents({ of: { meta, status } }: { readonly of: Backup }): JSX.Element {
   return (
     <>
@@ -27,7 +32,11 @@ function Contents({ of: { meta, status } }: { readonly of: Backup }): JSX.Elemen
       />
       <Section title="Contents" note={`as of ${formatDateTime(meta.createdAt)} UTC`}>
         {status.message && <p class="note">{status.message}</p>}
-        <Table caption="Disks" columns={DISKS} rows={status.disks} />
+        {status.disks.length > 0 ? (
+          <Table caption="Disks" columns={DISKS} rows={status.disks} />
+        ) : (
+          <p class={status.lacksData ? 'note warn' : 'note'}>Only the app's spec and passwords.</p>
+        )}
       </Section>
     </>
   )
@@ -39,20 +48,21 @@ export const Backups = resourcePage({
   noun: 'backup',
   command: 'backup',
   about:
-    'A backup is a copy of a VM or volume outside the cluster. It needs a backup target, which an administrator adds.',
+    'A backup is a copy of a VM, app or volume outside the cluster. It needs a backup target, which an administrator adds.',
   source: { method: listBackups, on: ['backup'], rowsOf: ({ backups }) => backups },
   get: getBackup,
   rowOf: ({ backup }) => backup,
   stateOf: backupState,
   orderBy: '-meta.createdAt',
   filters: {
+    app: 'spec.app',
     vm: 'spec.virtualMachine',
     volume: 'spec.volume',
     target: 'spec.target',
     tenant: 'meta.tenant',
   },
   properties: [
-    ['Source', ({ spec }) => (spec.volume ? `volume/${spec.volume}` : `vm/${spec.virtualMachine}`)],
+    ['Source', sourceOf],
     ['Created', ({ meta }) => ago(meta.createdAt), 'meta.createdAt'],
     ['Size', backupSize],
     ['Target', ({ spec }) => spec.target, 'spec.target'],

@@ -2,5 +2,5 @@
 export { Backups } from './backups.tsx'
 export { BackupStatus } from './coverage.tsx'
 export { Schedules } from './schedules.tsx'
-export { VmBackups, VolumeBackups } from './source-backups.tsx'
+export { AppBackups, VmBackups, VolumeBackups } from './source-backups.tsx'
 export { BackupTargets } from './targets.tsx'

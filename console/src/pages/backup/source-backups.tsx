@@ -1,4 +1,4 @@
-/** The backups section of a VM or volume. */
+/** The backups section of a VM, app or volume. */
 import type { Backup, ObjectMeta } from '@keelson/shared/model'
 import { listBackups } from '@keelson/shared/web'
 import type { JSX } from 'preact'
@@ -32,7 +32,7 @@ const COLUMNS: readonly Column<Backup>[] = [
 function SourceBackups({
   kind,
   of: source,
-}: SourceProps & { readonly kind: 'vm' | 'volume' }): JSX.Element {
+}: SourceProps & { readonly kind: 'app' | 'vm' | 'volume' }): JSX.Element {
   const { name, uid } = source.meta
   const query = {
     where: [`status.sourceUid=${uid}`],
@@ -72,4 +72,9 @@ export function VmBackups({ of }: SourceProps): JSX.Element {
 
 export function VolumeBackups({ of }: SourceProps): JSX.Element {
   return <SourceBackups kind="volume" of={of} />
+}
+
+/** `id` is such as "tenant-shop/Postgres/db". */
+export function AppBackups({ id, of }: SourceProps & { readonly id: string }): JSX.Element {
+  return <SourceBackups kind="app" of={{ meta: { ...of.meta, name: id } }} />
 }

@@ -1,9 +1,14 @@
-/** LayerService: the stream over which the coordinator sends requests to the Kubernetes layer. */
+/** LayerService: the coordinator's requests to the Kubernetes layer, and its reports on apps. */
 import type { LayerServiceService } from '@keelson/shared/api'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
+import { type DueApp, dueApps } from '../../kinds/index.ts'
 import { requireWriteAccess } from '../authorization.ts'
+import { authorizeMutation } from '../mutation.ts'
 import type { CurrentTerm } from '../term.ts'
 import { monitorApps } from './monitor.ts'
+
+/** Keeps a response with the largest definitions below the size of a message. */
+const RESTORES_AT_ONCE = 8
 
 /** LayerService. */
 export function layerHandlers(current: CurrentTerm): ServiceHandlers<typeof LayerServiceService> {
@@ -28,6 +33,30 @@ export function layerHandlers(current: CurrentTerm): ServiceHandlers<typeof Laye
         monitoring.abort()
         layer.ended()
       }
+    },
+
+    async reportApp({ createdAtSeconds, ...report }, context) {
+      const { submit } = authorizeMutation(current, context)
+      if (report.uid === '') await submit('ForgetApp', { app: report.app })
+      else await submit('ReportApp', { ...report, createdAt: createdAtSeconds * 1_000 })
+
+      return {}
+    },
+
+    async reportAppRestores({ results }, context) {
+      const { submit, term } = authorizeMutation(current, context)
+      for (const { operation, ...result } of results) {
+        await submit('ReportAppRestore', { operation, result })
+      }
+
+      // Those that wait for something else must not keep the others from their turn.
+      const hasTried = ({ operation }: DueApp): number =>
+        Number(results.some((one) => one.operation === operation))
+
+      const due = dueApps(term.pipeline.state).toSorted((a, b) => hasTried(a) - hasTried(b))
+
+      await term.pipeline.settled()
+      return { restores: due.slice(0, RESTORES_AT_ONCE) }
     },
   }
 }

@@ -1,8 +1,8 @@
-/** Polls the Kubernetes layer for the apps that can become findings. */
+/** Polls the Kubernetes layer for the apps that can become findings, and for deleted ones. */
 import type { CallContext } from '@keelson/shared/grpc'
 import type { App } from '@keelson/shared/model'
 import { sleep } from '@keelson/shared/runtime'
-import type { ReadonlyTable } from '../../state/index.ts'
+import type { ReadonlyTable, RecordTypes } from '../../state/index.ts'
 import { backupFailure, type TroubledApp } from '../../telemetry/findings/index.ts'
 import type { Term } from '../term.ts'
 import { readAllApps } from './app-list.ts'
@@ -18,11 +18,34 @@ export async function monitorApps(
   const { clock, troubledApps } = term
 
   while (troubledApps && !signal.aborted) {
+    // An app that is reported during the call may be missing from its answer.
+    const known = [...term.pipeline.state.table('managedApp').values()]
+
     // The last answer stands while the layer cannot give another.
     const apps = await readAllApps(term, context).catch(() => undefined)
-    if (apps) recordTroubled(troubledApps, apps, clock.now())
+    if (apps) {
+      recordTroubled(troubledApps, apps, clock.now())
+      await forgetApps(
+        term,
+        known.filter(({ meta }) => !apps.has(meta.name)),
+      )
+    }
 
     await sleep(clock, PERIOD_MS, signal).catch(() => undefined)
+  }
+}
+
+/** The layer cannot report an app that was deleted while it was down. */
+async function forgetApps(
+  { admission, pipeline }: Term,
+  gone: readonly RecordTypes['managedApp'][],
+): Promise<void> {
+  for (const { meta } of gone) {
+    if (pipeline.state.table('managedApp').get(meta.name)?.meta.uid !== meta.uid) continue
+
+    // The next poll tries again.
+    const command = admission.plain('ForgetApp', 'controller/apps', { app: meta.name })
+    await pipeline.submit(command).catch(() => undefined)
   }
 }
 

@@ -39,7 +39,7 @@ export function resolveRequest(caller: Caller, type: DescMessage, request: Messa
     },
   })
 
-  const sourceOwner = target && ownerOfId(caller, target.kind, target.id)
+  const sourceOwner = target ? ownerOfId(caller, target.kind, target.id) : appOwner(caller, request)
   const canChooseOwner = created !== undefined && 'tenant' in type.field
   const home = (canChooseOwner && askedOwner) || (sourceOwner ?? (askedOwner || caller.tenant))
   if (!created) return resolveSpec({ ...scope, home }, target, type, resolved)
@@ -62,6 +62,12 @@ function newNameField(type: DescMessage): { field: string; use: Reference } | un
   }
 
   return undefined
+}
+
+/** The owner of the app that a request names as its source, if the caller can see that. */
+function appOwner({ state, tenant }: Caller, { app }: Message): string | undefined {
+  const meta = typeof app === 'string' ? state.table('managedApp').get(app)?.meta : undefined
+  return meta && isWithin(meta.tenant ?? '', tenant) ? (meta.tenant ?? '') : undefined
 }
 
 /** The tenant in "shop/web", if the caller can act for it. */

@@ -47,9 +47,11 @@ export function backupHandlers(current: CurrentTerm): ServiceHandlers<typeof Bac
       const isTenant = context.identity.kind === 'user' && context.identity.tenant !== undefined
       const committed = await submit('RestoreBackup', { ...request, isTenant })
       const { name, notes = [], operation = '' } = committed.outcome
-      const isVm = committed.record('dataBackupRestore', operation)?.vm !== undefined
+      const { app, vm } = committed.record('dataBackupRestore', operation) ?? {}
+      const isVm = vm !== undefined
       return {
-        volume: isVm ? undefined : presentCommitted(term, volumes, name, committed),
+        app: app?.id,
+        volume: isVm || app ? undefined : presentCommitted(term, volumes, name, committed),
         virtualMachine: isVm ? presentCommitted(term, virtualMachines, name, committed) : undefined,
         operation: request.dryRun ? '' : operation,
         notes: [...notes],

@@ -80,6 +80,8 @@ export const RULES: Readonly<Record<string, TenantMethodRule>> = {
   CreateKubeconfig: 'closed',
   ListBundleComponents: 'closed',
   AnswerQuestions: 'closed',
+  ReportApp: 'closed',
+  ReportAppRestores: 'closed',
 
   // Tenants below the own one.
   CreateTenant: held(guardNewTenant),

@@ -25,6 +25,7 @@ type Owners = {
 const OWNERS: Owners = {
   deletedTenant: (_, id) => id,
   event: ({ tenant }) => tenant,
+  managedApp: ({ meta }) => meta.tenant,
   operation: ({ meta }) => meta.tenant,
   tenant: ({ meta }) => meta.name,
   tenantUsage: (_, id) => id.split('/')[0],

@@ -3,7 +3,7 @@
  * what an administrator granted to one VM.
  */
 import type { VirtualMachineSpec } from '@keelson/shared/model'
-import { savedSpec, volumeOf, writableDisks } from '../../kinds/index.ts'
+import { findApp, savedSpec, volumeOf, writableDisks } from '../../kinds/index.ts'
 import { priority } from './conditional-rules.ts'
 import type { FieldTable } from './declarations.ts'
 import { deny, type Field, type FieldRule, own, owns, use } from './references.ts'
@@ -45,10 +45,14 @@ function ownSnapshot(check: SpecCheck): FieldRule {
   }
 }
 
+const ownApp: FieldRule = ({ reach, value }) => {
+  if (value) findApp(reach.part, value as string)
+}
+
 /** Rules for the sources of snapshots, backups, rollbacks, reinstalls, rescues and clones. */
 export const VM_SNAPSHOTS: FieldTable<FieldRule> = {
   CreateVmSnapshotRequest: { virtualMachine: ownVm(ownsWritableDisks) },
-  CreateBackupRequest: { virtualMachine: ownVm(ownsWritableDisks) },
+  CreateBackupRequest: { virtualMachine: ownVm(ownsWritableDisks), app: ownApp },
   RollbackVirtualMachineRequest: {
     name: ownVm(ownsWritableDisks),
     snapshot: ownSnapshot(ownsWritableDisks),

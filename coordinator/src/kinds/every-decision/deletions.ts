@@ -154,7 +154,7 @@ function removalsBy(after: After, { id, kind, value }: Write): readonly Removal[
 
   // A cancelled restore is cleaned up in a later transaction.
   const restore = value.phase === 'Cancelled' && after.get('dataBackupRestore', id)
-  return restore && !restore.isInterrupted && !restore.overwrites
+  return restore && !restore.isInterrupted && !restore.overwrites && !restore.app?.isDue
     ? restore.volumes.map(({ name }) => ({ volume: name }))
     : []
 }

@@ -37,7 +37,9 @@ it('applies no objects for an app that is being deleted, even if the cache does 
 
   const context = { api, objects: () => cache, now: () => BEGAN }
 
-  await createAppController(apps[0]!, context as never).reconcile('tenant-shop/a')
+  await createAppController(apps[0]!, context as never, { offer() {} } as never).reconcile(
+    'tenant-shop/a',
+  )
 
   expect(requested).toEqual(['tenant-shop/a'])
 })

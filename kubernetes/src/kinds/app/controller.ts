@@ -43,7 +43,9 @@ import { retryFailedObjects } from './operator-retry.ts'
 import { loadAppPasswords } from './passwords.ts'
 import { platformTemplateValues } from './platform.ts'
 import { followSentinel } from './redis-roles.ts'
+import type { AppReporter } from './report.ts'
 import { isWorkload, pendingChange } from './rollout.ts'
+import { RESTORED_BY } from './saved-app.ts'
 import { retryStalledJobs } from './stalled-jobs.ts'
 import { ownerAndAncestorNamespaces } from './tenants.ts'
 
@@ -66,7 +68,11 @@ const MESSAGE_CHARACTERS = 2_000
 const { hold, isHeld, letGo } = finalizerNamed('keelson.io/app')
 
 /** Creates the controller; its keys are those of the app's objects. */
-export function createAppController(app: App, world: ControllerContext): Controller {
+export function createAppController(
+  app: App,
+  world: ControllerContext,
+  reporter: AppReporter,
+): Controller {
   const kind = appKind(app.kind, app.plural)
   const { objects } = world
   const orders = objects<Order>(kind)
@@ -98,6 +104,7 @@ export function createAppController(app: App, world: ControllerContext): Control
       uid,
       platform: { ...platform, tenants },
       spec: order.spec ?? {},
+      isFromBackup: order.metadata.annotations?.[RESTORED_BY] !== undefined,
       passwords: kept.known,
       previousUsers: kept.users,
       live: {},
@@ -126,6 +133,8 @@ export function createAppController(app: App, world: ControllerContext): Control
     const rendered = hasChanged
       ? app.render({ ...instance, passwords: desired.passwords, live: { ...current, ...read } })
       : desired
+
+    reporter.offer(`${namespace}/${name}`, { order, rendered })
 
     let cause = failures[0] ?? unfinished(rendered, current, read, deleting)
     let isUrgent = false
@@ -229,7 +238,7 @@ export function createAppController(app: App, world: ControllerContext): Control
     async reconcile(key) {
       await orders.listed
       const cached = orders.all().get(key)
-      if (!cached) return undefined
+      if (!cached) return void reporter.offer(key, undefined)
 
       // Only the watch is sure to have seen the orphan finalizer, so it decides on deletion.
       if (cached.metadata.deletionTimestamp) return finalize(key, cached)

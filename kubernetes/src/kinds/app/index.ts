@@ -13,11 +13,13 @@ import {
   type Schema,
 } from '../apps-group/index.ts'
 import { createAppController } from './controller.ts'
+import { createAppReporter } from './report.ts'
 
 export { createCustomAppController, MANAGED_APPS } from './custom-apps.ts'
 export { watchPendingAddresses } from './load-balancers.ts'
 export { APP_POLICIES } from './policies.ts'
 export { cachedRequest, discoverKinds } from './request-cache.ts'
+export { createAppRestoreController } from './restore.ts'
 
 /** The apps whose files are in a directory. Raises INVALID_ARGUMENT for one with mistakes. */
 export async function readApps(directory: URL): Promise<readonly ManagedApp[]> {
@@ -95,6 +97,9 @@ export function managedApp(app: ManagedApp): GroupKindModule {
         },
       },
     }),
-    controllers: (world) => [createAppController(app, world)],
+    controllers(world) {
+      const reporter = createAppReporter(kind, world)
+      return [createAppController(app, world, reporter), reporter]
+    },
   }
 }

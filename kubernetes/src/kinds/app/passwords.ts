@@ -26,7 +26,7 @@ export async function loadAppPasswords(
   namespace: string,
   app: string,
 ): Promise<AppPasswords> {
-  const name = `${app}.passwords`
+  const name = secretNameOf(app)
   const [kept, credentials] = await Promise.all(
     [name, `${app}-credentials`].map((one) => api.get<Secret>(SECRETS, `${namespace}/${one}`)),
   )
@@ -42,10 +42,7 @@ export async function loadAppPasswords(
       const annotations = { [USERS]: JSON.stringify(users) }
       if (fresh.length === 0 && annotations[USERS] === storedUsers) return
 
-      const data = Object.fromEntries(
-        fresh.map(([key, text]) => [key, Buffer.from(text).toString('base64')]),
-      )
-
+      const data = encoded(fresh)
       const { resourceVersion } = kept?.metadata ?? {}
       if (kept) {
         await api.patch(SECRETS, `${namespace}/${name}`, {
@@ -60,6 +57,27 @@ export async function loadAppPasswords(
       }
     },
   }
+}
+
+/** The Secret with which an app that does not exist yet gets these passwords. */
+export function passwordSecret(
+  namespace: string,
+  app: string,
+  { passwords, users }: Pick<Rendered, 'passwords' | 'users'>,
+): Secret {
+  const annotations = { [USERS]: JSON.stringify(users) }
+  const data = encoded(Object.entries(passwords))
+  return { metadata: { annotations, name: secretNameOf(app), namespace }, data }
+}
+
+function secretNameOf(app: string): string {
+  return `${app}.passwords`
+}
+
+function encoded(passwords: readonly (readonly [string, string])[]): Record<string, string> {
+  return Object.fromEntries(
+    passwords.map(([key, text]) => [key, Buffer.from(text).toString('base64')]),
+  )
 }
 
 function decoded(secret: Secret | undefined): Passwords {

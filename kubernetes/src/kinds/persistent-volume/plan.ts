@@ -113,7 +113,28 @@ export function planMissingPersistentVolume(
   if (isBeingMade && earlyMs > 0) return earlyMs
 
   const isBound = claim?.spec.volumeName === handle
-  const filesystem = labels[FILESYSTEM]
+  return persistentVolumeFor(volume, {
+    claimRef: { namespace, name, ...(isBound && { uid: claim.metadata.uid! }) },
+    filesystem: labels[FILESYSTEM],
+    storageClass: labels[CLASS] ?? '',
+    volumeMode: labels[MODE],
+  })
+}
+
+/** How a volume is to be used. */
+interface VolumeUse {
+  readonly claimRef: NonNullable<PersistentVolume['spec']['claimRef']>
+  readonly filesystem: string | undefined
+  readonly storageClass: string
+  readonly volumeMode?: string | undefined
+}
+
+/** The PersistentVolume of an existing volume. It retains the volume. */
+export function persistentVolumeFor(
+  volume: Volume,
+  { claimRef, filesystem, storageClass, volumeMode = 'Filesystem' }: VolumeUse,
+): PersistentVolume {
+  const handle = volume.meta!.name
   return {
     metadata: {
       name: handle,
@@ -122,14 +143,14 @@ export function planMissingPersistentVolume(
     spec: {
       // A block device may be shared during a live migration, and its claim may have requested
       // that.
-      accessModes: ['ReadWriteOnce', ...(labels[MODE] === 'Block' ? ['ReadWriteMany'] : [])],
+      accessModes: ['ReadWriteOnce', ...(volumeMode === 'Block' ? ['ReadWriteMany'] : [])],
       // Sizes are whole blocks; a plain number would be shown as one.
       capacity: { storage: `${volume.spec!.sizeBytes / 1_024n}Ki` },
-      claimRef: { namespace, name, ...(isBound && { uid: claim.metadata.uid! }) },
+      claimRef,
       csi: { driver: DRIVER, volumeHandle: handle, ...(filesystem && { fsType: filesystem }) },
       persistentVolumeReclaimPolicy: 'Retain',
-      storageClassName: labels[CLASS] ?? '',
-      volumeMode: labels[MODE] ?? 'Filesystem',
+      storageClassName: storageClass,
+      volumeMode,
       nodeAffinity: nodeAffinityOf(volume),
     },
   }

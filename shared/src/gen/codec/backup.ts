@@ -11,6 +11,7 @@ export const backupSpecCodec = to.record<pb.BackupSpec, model.BackupSpec>({
   volume: to.text,
   virtualMachine: to.text,
   full: to.bool,
+  app: to.optional(to.text),
 })
 
 export const backupDiskCodec = to.record<pb.BackupDisk, model.BackupDisk>({
@@ -35,6 +36,7 @@ export const backupStatusCodec = to.record<pb.BackupStatus, model.BackupStatus>(
   orderedAt: to.optional(to.time),
   formerTenant: to.optional(to.text),
   formerTenantUid: to.optional(to.text),
+  lacksData: to.optional(to.bool),
 })
 
 export const backupCodec = to.record<pb.Backup, model.Backup>({

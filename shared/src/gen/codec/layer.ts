@@ -8,3 +8,20 @@ export const layerRefusalCodec = to.record<pb.LayerRefusal, model.LayerRefusal>(
   message: to.text,
   lines: to.texts,
 })
+
+export const appRestoreResultCodec = to.record<pb.AppRestoreResult, model.AppRestoreResult>({
+  operation: to.text,
+  isWaiting: to.bool,
+  message: to.text,
+  claim: to.text,
+  claimUid: to.text,
+})
+
+export const appRestoreCodec = to.record<pb.AppRestore, model.AppRestore>({
+  operation: to.text,
+  app: to.text,
+  labels: to.textMap,
+  definition: to.text,
+  volumeUid: to.text,
+  isForTenant: to.bool,
+})

@@ -66,6 +66,7 @@ export const backupCoverageCodec = to.record<pb.BackupCoverage, model.BackupCove
   overdue: to.bool,
   unavailableCount: to.optional(to.number),
   lastFullReadAt: to.optional(to.time),
+  specOnly: to.optional(to.bool),
 })
 
 export const backupSummaryCodec = to.record<pb.BackupSummary, model.BackupSummary>({

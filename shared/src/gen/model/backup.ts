@@ -8,17 +8,22 @@ export type BackupPhase = 'Pending' | 'Running' | 'Ready' | 'Failed' | 'Deleting
 export interface BackupSpec {
   /** Backup target. May be empty in a request if only one target is writable. */
   readonly target: string
-  /** Volume to back up; empty for a VM. */
+  /** Volume to back up; empty for another source. */
   readonly volume: string
-  /** VM to back up, with all its disks, firmware state, spec and networks; empty for a volume. */
+  /** VM to back up, with all its disks, firmware state, spec and networks; empty for another source. */
   readonly virtualMachine: string
   /** Read all data, even if an incremental backup is possible. */
   readonly full: boolean
+  /**
+   * Managed app to back up, with its spec and passwords, such as "tenant-shop/Postgres/db"; absent
+   * for another source.
+   */
+  readonly app?: string
 }
 
 /** One volume in a backup. */
 export interface BackupDisk {
-  /** Name of the VM's disk; "data" in the backup of a volume. */
+  /** Name of the VM's disk; "data" in the backup of a volume or app. */
   readonly name: string
   /** The source volume. */
   readonly volume: string
@@ -41,7 +46,7 @@ export interface BackupStatus {
   readonly phase: BackupPhase
   /** Progress or error message. */
   readonly message: string
-  /** UID of the volume or VM. */
+  /** UID of the source. */
   readonly sourceUid: string
   /** The volumes in the backup. */
   readonly disks: readonly BackupDisk[]
@@ -56,7 +61,7 @@ export interface BackupStatus {
    * back, and a successful verification or restore always does.
    */
   readonly damaged: boolean
-  /** When the cluster learned that the volume or VM had been deleted. */
+  /** When the cluster learned that the source had been deleted. */
   readonly sourceDeletedAt?: number
   /**
    * Replaces meta.created_at for ordering backups. Set only if an earlier backup has a later date,
@@ -70,9 +75,11 @@ export interface BackupStatus {
   readonly formerTenant?: string
   /** UID of that tenant; absent in the backups of early releases. */
   readonly formerTenantUid?: string
+  /** The app keeps data, but its kind is backed up with only its spec and passwords. */
+  readonly lacksData?: boolean
 }
 
-/** A point-in-time copy of a volume or VM in a backup target. It outlives its source. */
+/** A point-in-time copy of a volume, VM or managed app in a backup target. It outlives its source. */
 export interface Backup {
   /** Resource metadata. The tenant is that of the source. */
   readonly meta: ObjectMeta

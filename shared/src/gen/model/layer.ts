@@ -9,3 +9,33 @@ export interface LayerRefusal {
   /** Further lines, such as what helps. */
   readonly lines: readonly string[]
 }
+
+/** What an attempt to create a restored app has come to. */
+export interface AppRestoreResult {
+  /** Name of the restore's operation. */
+  readonly operation: string
+  /** The attempt will be repeated. */
+  readonly isWaiting: boolean
+  /** Why the app was not created; empty if it was. After a failure, none of its objects is left. */
+  readonly message: string
+  /** Name of the claim that has the restored volume; empty without one. */
+  readonly claim: string
+  /** UID of that claim. */
+  readonly claimUid: string
+}
+
+/** An app to create from a backup. */
+export interface AppRestore {
+  /** Name of the restore's operation. */
+  readonly operation: string
+  /** Such as "tenant-shop/Postgres/db". */
+  readonly app: string
+  /** Labels of its object. */
+  readonly labels: Readonly<Record<string, string>>
+  /** As in ReportAppRequest. */
+  readonly definition: string
+  /** UID of the volume with its data; empty if the backup has none. */
+  readonly volumeUid: string
+  /** A tenant has asked for it, and may not create every kind. */
+  readonly isForTenant: boolean
+}

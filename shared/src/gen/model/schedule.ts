@@ -108,9 +108,9 @@ export interface Schedule {
   readonly status: ScheduleStatus
 }
 
-/** The backups of one VM or volume. Only Ready, undamaged backups in a Ready target count. */
+/** The backups of one VM, app or volume. Only Ready, undamaged backups in a Ready target count. */
 export interface BackupCoverage {
-  /** The source, such as "vm/web" or "volume/data". */
+  /** The source, such as "vm/web", "volume/data" or "app/tenant-shop/Postgres/db". */
   readonly subject: string
   /** Its tenant; empty for none. */
   readonly tenant: string
@@ -131,11 +131,13 @@ export interface BackupCoverage {
   readonly unavailableCount?: number
   /** When all data of one of the backups was last read from its target and found intact. */
   readonly lastFullReadAt?: number
+  /** The source is an app whose backups have only its spec and passwords. */
+  readonly specOnly?: boolean
 }
 
 /** Totals of the backup coverage. */
 export interface BackupSummary {
-  /** Number of VMs and volumes. */
+  /** Number of VMs, apps and volumes. */
   readonly sources: number
   /** Sources without a backup. */
   readonly missing: number

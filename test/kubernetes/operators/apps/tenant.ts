@@ -48,13 +48,13 @@ export function eventually(get: () => Promise<unknown>) {
   }
 }
 
-/** Runs a setup step once, however many suites need it. */
+/** Runs a setup step once for each argument, however many suites need it. */
 export function once<T>(setUp: (argument: T) => Promise<void>): (argument: T) => Promise<void> {
-  let done: Promise<void> | undefined
+  const begun = new Map<T, Promise<void>>()
 
   return (argument) => {
-    done ??= setUp(argument)
-    return done
+    if (!begun.has(argument)) begun.set(argument, setUp(argument))
+    return begun.get(argument)!
   }
 }
 

@@ -93,6 +93,8 @@ export interface BackupRecord extends Backup {
   readonly source: Readonly<Record<string, unknown>>
   /** In the order of `status.disks`. Empty for a backup that a scan imported. */
   readonly uploads: readonly DiskUpload[]
+  /** This cluster made it, although it has no uploads: its source is an app without a volume. */
+  readonly hasNoDisks?: true
   /** The target may hold data of this backup, which a failure or deletion has to remove. */
   readonly hasData: boolean
   /** An imported backup's owner is proven or assigned. Earlier releases went by the name. */
@@ -152,6 +154,27 @@ export interface RestoreRecord {
   /** The VM whose existing volumes are written. Its rollback undoes a failure. */
   readonly overwrites?: string
   readonly vm?: { readonly name: string; readonly runPolicy: RunPolicy }
+  readonly app?: RestoredApp
+}
+
+/** An app that the Kubernetes layer creates once its volume is written. */
+export interface RestoredApp {
+  readonly id: string
+  readonly labels: Readonly<Record<string, string>>
+  readonly isForTenant: boolean
+  /** The layer may have begun, so the volume must not be deleted unless it reports a failure. */
+  readonly isDue?: true
+  /** The layer's last report. */
+  readonly result?: AppRestoreResult
+}
+
+/** What has come of an attempt to create a restored app. */
+export interface AppRestoreResult {
+  readonly isWaiting: boolean
+  /** Empty if the app was created. */
+  readonly message: string
+  readonly claim: string
+  readonly claimUid: string
 }
 
 /** A volume, and the node that writes a disk of the backup to it. */

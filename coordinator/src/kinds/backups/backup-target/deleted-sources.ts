@@ -1,10 +1,10 @@
 /**
- * Tracks which backups belong to a deleted volume or VM. The target records that too, so that a
+ * Tracks which backups belong to a deleted volume, VM or app. The target records that too, so that a
  * new cluster can tell a retired source from one that was lost with the old cluster.
  */
 import type { ObjectMeta } from '@keelson/shared/model'
 import { createTally, type Draft, type StateView } from '../../../state/index.ts'
-import { backupsIn, putBackup } from '../backup/lookup.ts'
+import { backupsIn, isImported, putBackup } from '../backup/lookup.ts'
 import type { BackupJob, BackupRecord } from '../backup-job/records.ts'
 import { requestScan } from '../backup-job/target-state.ts'
 
@@ -23,15 +23,19 @@ const countByUid = createTally(({ meta }: { readonly meta: ObjectMeta }) => meta
  */
 function knownSources(state: StateView, backups: readonly BackupRecord[]): Map<string, boolean> {
   const sources = new Map<string, boolean>()
-  for (const { repository, spec, status, uploads } of backups) {
+  const apps = state.table('managedApp')
+  for (const backup of backups) {
+    const { repository, spec, status } = backup
     const table = spec.volume === '' ? state.virtualMachines : state.volumes
-    if (countByUid(table).has(status.sourceUid)) sources.set(repository, false)
-    else if (uploads.length > 0) sources.set(repository, true)
+    if (countByUid(spec.app ? apps : table).has(status.sourceUid)) sources.set(repository, false)
+    else if (!isImported(backup)) sources.set(repository, true)
   }
 
-  // A restored volume has a new UID, and relies on the old backups until it has its own.
+  // A restored volume or app has a new UID, and relies on the old backups until it has its own.
   for (const { repository, spec, status } of backups) {
-    const heir = sources.get(repository) && state.volumes.get(spec.volume)?.meta
+    const heir =
+      sources.get(repository) &&
+      (spec.app ? apps.get(spec.app) : state.volumes.get(spec.volume))?.meta
     if (!heir || (status.restoredAt ?? 0) < heir.createdAt) continue
 
     const hasOwn = backups.some(

@@ -27,7 +27,9 @@ import {
 } from '../../storage/snapshot/snapshot.ts'
 import { volumeOf } from '../../storage/volume/writers.ts'
 import { snapshotVmDisks, writableDisks } from '../../vms/vm-snapshot/disks.ts'
+import { chooseNode } from '../backup-job/jobs.ts'
 import type { BackupRecord, DiskUpload } from '../backup-job/records.ts'
+import { findApp, volumesToSave } from './app-source.ts'
 import { cannotSuspend, chooseReplica, copiesInFull, snapshotLabels } from './base.ts'
 import {
   findTarget,
@@ -55,8 +57,8 @@ export function decideCreateBackup(state: StateView, command: CommandOf<'CreateB
   const { full, name, stamp, virtualMachine, volume } = command
   checkScopedName('backup', name)
 
-  if ((volume === '') === (virtualMachine === '')) {
-    refuseInvalid('set one of volume and virtual_machine')
+  if ([volume, virtualMachine, command.app].filter(Boolean).length !== 1) {
+    refuseInvalid('set one of volume, virtual_machine and app')
   }
 
   refuseImageCacheName(volume)
@@ -70,10 +72,14 @@ export function decideCreateBackup(state: StateView, command: CommandOf<'CreateB
 
   const draft = createDraft(state, stamp)
   const target = command.target || defaultTarget(state)
-  const spec = { target, volume, virtualMachine, full }
-  const vm = volume === '' ? withOwnDisks(state, findVm(state, virtualMachine)) : undefined
-  const volumes = (vm?.spec.disks.map(volumeOf) ?? [volume]).map((one) => findVolume(state, one))
-  const source = describeSource(state, volumes, vm)
+  const app = command.app ? findApp(state, command.app) : undefined
+  const vm = virtualMachine ? withOwnDisks(state, findVm(state, virtualMachine)) : undefined
+  const volumes = app
+    ? volumesToSave(state, app)
+    : (vm?.spec.disks.map(volumeOf) ?? [volume]).map((one) => findVolume(state, one))
+
+  const spec = { target, volume, virtualMachine, full, ...(app && { app: app.meta.name }) }
+  const source = describeSource(state, volumes, vm, app)
   const message = 'taking snapshots'
   const backup: BackupRecord = {
     meta: newMeta(name, checkLabels(command.labels), stamp, source),
@@ -84,18 +90,23 @@ export function decideCreateBackup(state: StateView, command: CommandOf<'CreateB
       sourceUid: source.uid,
       disks: [],
       damaged: false,
+      ...(source.app?.lacksData && { lacksData: true }),
       ...orderAfterOthers(draft, source.tenant),
     },
     repository: repositoryName(vm ? 'vm' : 'volume', source.uid),
     source,
     uploads: [],
     hasData: false,
+    ...(app && volumes.length === 0 && { hasNoDisks: true }),
     ...(command.ignoresQuota && { ignoresQuota: true }),
   }
 
   checkBackup(state, backup, volumes.length)
 
-  const taken = vm ? snapshotVm(draft, backup, vm) : [snapshotVolume(draft, backup, volumes[0]!)]
+  const taken = vm
+    ? snapshotVm(draft, backup, vm)
+    : volumes.map((one) => snapshotVolume(draft, backup, one))
+
   const disks = volumes.map((one, index) => ({
     name: vm?.spec.disks[index]?.name ?? 'data',
     volume: one.meta.name,
@@ -133,6 +144,7 @@ function withOwnDisks(state: StateView, vm: VirtualMachine): VirtualMachine {
 }
 
 function nameSource({ spec }: BackupRecord): string {
+  if (spec.app) return `app "${spec.app}"`
   return spec.volume === '' ? `VM "${spec.virtualMachine}"` : `volume "${spec.volume}"`
 }
 
@@ -162,6 +174,10 @@ function checkBackup(state: StateView, backup: BackupRecord, diskCount: number):
       `backup target "${name}" is ${target.status.phase}`,
       `keelson backup-target show ${name}`,
     )
+  }
+
+  if (diskCount === 0 && !chooseNode(state, name)) {
+    refusePrecondition('no online node can write to a backup target', 'install restic on one')
   }
 
   if (diskCount > MAX_DISKS) {

@@ -1,24 +1,29 @@
-/** Backups of volumes and VMs: create, restore, verify, assign and delete. */
+/** Backups of volumes, VMs and apps: create, restore, verify, assign and delete. */
 import type { BackupSpec } from '@keelson/shared/model'
 import type { Labels } from '../../common/command.ts'
 import { defineKind } from '../../kind.ts'
+import type { AppRestoreResult } from '../backup-job/records.ts'
 import { decidePruneBackup } from './advance.ts'
 import { decideCreateBackup } from './create.ts'
 import { decideDeleteBackup } from './delete.ts'
 import { decideAssignBackup } from './owner.ts'
 import { backups, tenancy } from './resource.ts'
 import { decideRestoreBackup } from './restore.ts'
+import { decideReportAppRestore } from './restore-app.ts'
 import { decideCleanUpRestore } from './restore-steps.ts'
 import { decideSweepSnapshots } from './sweep.ts'
 import { decideVerifyBackup } from './verify.ts'
 
 export { activeBackups } from './advance.ts'
+export { findApp } from './app-source.ts'
+export { type DueApp, dueApps } from './restore-app.ts'
 export { volumesToSweep } from './sweep.ts'
 export { backups }
 
 declare module '../../common/command.ts' {
   interface Commands {
-    readonly CreateBackup: BackupSpec & {
+    readonly CreateBackup: Omit<BackupSpec, 'app'> & {
+      readonly app?: string | undefined
       readonly name: string
       readonly labels: Labels
       /** Set by an administrator's schedule. */
@@ -37,6 +42,7 @@ declare module '../../common/command.ts' {
       /** The caller has a tenant's token, and gets nothing that only administrators can set. */
       readonly isTenant?: boolean
     }
+    readonly ReportAppRestore: { readonly operation: string; readonly result: AppRestoreResult }
     readonly VerifyBackup: { readonly name: string }
     readonly AssignBackup: { readonly name: string; readonly tenant: string }
     readonly DeleteBackup: { readonly name: string }
@@ -59,6 +65,7 @@ export const backup = defineKind({
   decisions: {
     CreateBackup: decideCreateBackup,
     RestoreBackup: decideRestoreBackup,
+    ReportAppRestore: decideReportAppRestore,
     VerifyBackup: decideVerifyBackup,
     AssignBackup: decideAssignBackup,
     DeleteBackup: decideDeleteBackup,

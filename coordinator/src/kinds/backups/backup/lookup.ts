@@ -103,3 +103,8 @@ export function putBackup(
     draft.put('dataBackup', backup.meta.name, next)
   }
 }
+
+/** Whether a scan has found the backup, rather than this cluster having made it. */
+export function isImported({ hasNoDisks, uploads }: BackupRecord): boolean {
+  return uploads.length === 0 && !hasNoDisks
+}

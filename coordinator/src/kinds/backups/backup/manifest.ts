@@ -7,11 +7,13 @@ import {
 } from '@keelson/shared/backup-format'
 import { backupCodec } from '@keelson/shared/codec'
 import {
+  appIdOf,
   type BackupDisk,
   checkLabels,
   checkName,
   checkScopedName,
   localName,
+  parseAppId,
 } from '@keelson/shared/model'
 import type { Draft } from '../../../state/index.ts'
 import type { Labels } from '../../common/command.ts'
@@ -31,7 +33,7 @@ export function manifestOf(backup: BackupRecord, chains: readonly Chain[]): Back
     version: MANIFEST_VERSION,
     uid: meta.uid,
     name: meta.name,
-    source: spec.virtualMachine || spec.volume,
+    source: spec.app ?? (spec.virtualMachine || spec.volume),
     createdAt: meta.createdAt,
     disks: status.disks.map(({ name, sizeBytes }, index) => ({
       name,
@@ -56,8 +58,8 @@ export function importBackup(
 ): void {
   const { backupLabels = {}, orderedAt, ...source } = record
   const saved = sourceOf({ source })
-  const { uid: sourceUid, vm, volumes } = saved
-  const isComplete = disks.length > 0 && volumes?.length === disks.length
+  const { app, uid: sourceUid, vm, volumes } = saved
+  const isComplete = (disks.length > 0 || app !== undefined) && volumes?.length === disks.length
   if (!isComplete || repository !== repositoryName(vm ? 'vm' : 'volume', sourceUid)) {
     refuseInvalid('its manifest does not describe the source of this repository')
   }
@@ -74,9 +76,10 @@ export function importBackup(
     meta: newMeta(id, labels, stamp, { tenant }),
     spec: {
       target,
-      volume: vm ? '' : volumes[0]!.name,
+      volume: vm || app ? '' : volumes[0]!.name,
       virtualMachine: vm ? checkScopedName('VM', vm.name) : '',
       full: false,
+      ...(app && { app: appIdOf(parseAppId(app.id)) }),
     },
     status: {
       phase: 'Ready',
@@ -91,6 +94,7 @@ export function importBackup(
       })),
       completedAt: createdAt,
       damaged: false,
+      ...(app?.lacksData && { lacksData: true }),
       ...(typeof orderedAt === 'number' && { orderedAt }),
     },
     repository,

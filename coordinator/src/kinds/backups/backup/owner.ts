@@ -2,14 +2,21 @@
  * Decides who owns a backup that a scan has found, and changes owners. A name does not identify a
  * tenant: another cluster, or a deleted tenant, may have used it too.
  */
-import { checkScopedName, localName, qualifiedName } from '@keelson/shared/model'
+import {
+  appIdOf,
+  checkScopedName,
+  localName,
+  namespaceOfTenant,
+  parseAppId,
+  qualifiedName,
+} from '@keelson/shared/model'
 import { claimsOn, requireNoConflict } from '../../../operations/index.ts'
 import { createDraft, type Draft, type StateView } from '../../../state/index.ts'
 import { findTenant } from '../../cluster/tenant/tenant.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
 import { refuseInvalid, refusePrecondition } from '../../common/refuse.ts'
 import { type BackupRecord, SCHEDULE_LABEL } from '../backup-job/records.ts'
-import { findReadyBackup, putBackup, subjectOf } from './lookup.ts'
+import { findReadyBackup, isImported, putBackup, subjectOf } from './lookup.ts'
 import { type BackupSource, sourceOf } from './source.ts'
 
 /** The tenant of this cluster that provably made a backup; empty for the administrator. */
@@ -31,8 +38,8 @@ export function provenOwner(state: StateView, source: BackupSource): string {
 export function checkImportedOwners(draft: Draft, limit: number): boolean {
   const { state } = draft
   const unchecked = [...state.table('dataBackup').values()].filter((backup) => {
-    const { hasCheckedOwner, meta, uploads } = backup
-    if (!meta.tenant || meta.deletionRequestedAt || uploads.length > 0) return false
+    const { hasCheckedOwner, meta } = backup
+    if (!meta.tenant || meta.deletionRequestedAt || !isImported(backup)) return false
     return !hasCheckedOwner && claimsOn(state, subjectOf(backup)).length === 0
   })
 
@@ -61,8 +68,8 @@ export function decideAssignBackup(
   if (backup.meta.tenant === tenant) return draft.decision({ name })
 
   // The retention and incremental chain of a living source need its backups in one place.
-  const isForeign = backup.uploads.length === 0 || sourceOf(backup).tenant !== ''
-  const isOwned = backup.meta.tenant !== undefined && backup.uploads.length > 0
+  const isForeign = isImported(backup) || sourceOf(backup).tenant !== ''
+  const isOwned = backup.meta.tenant !== undefined && !isImported(backup)
   if (isOwned || !isForeign) {
     refusePrecondition(
       `backup "${name}" belongs to the owner of its source`,
@@ -83,9 +90,15 @@ function withSourceIn(tenant: string, backup: BackupRecord): BackupRecord {
   const { spec, status } = backup
   const rename = (id: string): string => id && qualifiedName(tenant, localName(id))
   const disks = status.disks.map((disk) => ({ ...disk, volume: rename(disk.volume) }))
+  const app = spec.app && appIdOf({ ...parseAppId(spec.app), namespace: namespaceOfTenant(tenant) })
   return {
     ...backup,
-    spec: { ...spec, volume: rename(spec.volume), virtualMachine: rename(spec.virtualMachine) },
+    spec: {
+      ...spec,
+      volume: rename(spec.volume),
+      virtualMachine: rename(spec.virtualMachine),
+      ...(app && { app }),
+    },
     status: { ...status, disks },
     hasCheckedOwner: true,
   }

@@ -44,7 +44,10 @@ import type { BackupRecord, RestoredVolume, RestoreRecord } from '../backup-job/
 import { recordDamage } from './damage.ts'
 import { putBackup, targetClaim } from './lookup.ts'
 import { isPruning } from './prune.ts'
+import { appFailure, mayHaveApp, setClaim } from './restore-app.ts'
 import { releaseStart, startRestoredVm } from './restore-start.ts'
+
+const APP_MAY_EXIST = 'cancelled; the app may have been created, and its volume is kept'
 
 /** The state machine of a restore. `decideCleanUpRestore` undoes one that did not succeed. */
 export const backupRestore: OperationType<RestoreRecord, 'Running'> = {
@@ -56,7 +59,7 @@ export const backupRestore: OperationType<RestoreRecord, 'Running'> = {
     Running: {
       Failed: failOnError,
       Succeeded: finishWhenWritten,
-      Cancelled: (_, restore) => [restore],
+      Cancelled: (_, restore) => (mayHaveApp(restore) ? [restore, APP_MAY_EXIST] : [restore]),
     },
   },
   claims,
@@ -93,7 +96,9 @@ function claims(restore: RestoreRecord, state: StateView): readonly Claim[] {
 }
 
 /** A job starts when all replicas are Ready. From then on, only the writing node matters. */
-function waitingFor(state: StateView, { operation, volumes }: RestoreRecord): readonly Wait[] {
+function waitingFor(state: StateView, { app, operation, volumes }: RestoreRecord): readonly Wait[] {
+  if (app?.isDue) return [{ reason: 'the Kubernetes layer to create the app' }]
+
   return volumes.flatMap(({ disk, name, node }) => {
     const job = state.table('dataBackupJob').get(`${operation}/${disk}`)
     const volume = state.volumes.get(name)
@@ -121,7 +126,7 @@ export function decideCleanUpRestore(
   const draft = createDraft(state, stamp)
   const restore = state.table('dataBackupRestore').get(name)
   if (!restore || state.operations.get(name)?.phase === 'Running') return draft.decision({ name })
-  if (restore.isInterrupted) release(draft, restore)
+  if (restore.isInterrupted || mayHaveApp(restore)) release(draft, restore)
   else undo(draft, restore)
   return draft.decision({ name })
 }
@@ -141,6 +146,12 @@ function failOnError(draft: Draft, restore: RestoreRecord): StepResult<RestoreRe
     return [restore, restore.overwrites ? INTERRUPTED : INTERRUPTED + advice]
   }
 
+  // Its volume is complete, so only the layer's report matters now.
+  if (restore.app?.isDue) {
+    const refusal = appFailure(restore)
+    return refusal ? [restore, refusal] : undefined
+  }
+
   const jobs = jobsOf(draft.state, restore.operation)
   const failure =
     restore.volumes.map((one) => volumeFailure(draft, one)).find(Boolean) ?? jobError(jobs)
@@ -151,6 +162,16 @@ function failOnError(draft: Draft, restore: RestoreRecord): StepResult<RestoreRe
 }
 
 function startWrites(draft: Draft, restore: RestoreRecord): void {
+  const { app, operation } = restore
+  if (app && (app.isDue || isWritten(draft, restore))) {
+    if (!app.isDue) {
+      draft.put('dataBackupRestore', operation, { ...restore, app: { ...app, isDue: true } })
+    }
+
+    const message = ['creating the app', app.result?.message].filter(Boolean).join(': ')
+    return recordProgress(draft, operation, { message, progressPercent: 99 })
+  }
+
   const backup = draft.get('dataBackup', restore.backup)!
   const delay = restore.volumes.map((one) => startWrite(draft, restore, backup, one)).find(Boolean)
   const progress = progressOf(draft.state, 'restoring', jobsOf(draft.state, restore.operation))
@@ -239,13 +260,20 @@ function detachAll(draft: Draft, { volumes }: RestoreRecord): boolean {
   return areClosed
 }
 
-function finishWhenWritten(draft: Draft, restore: RestoreRecord): StepResult<RestoreRecord> {
+/** Detaches the volumes once all are written, and returns whether their nodes have closed them. */
+function isWritten(draft: Draft, restore: RestoreRecord): boolean {
   const { state } = draft
   const written = jobsOf(state, restore.operation).filter(({ phase }) => phase === 'Ready')
   const areOnline = restore.volumes.every(({ node }) => isOnline(state, node))
-  if (written.length < restore.volumes.length || !areOnline || !detachAll(draft, restore)) {
-    return undefined
-  }
+  return written.length === restore.volumes.length && areOnline && detachAll(draft, restore)
+}
+
+function finishWhenWritten(draft: Draft, restore: RestoreRecord): StepResult<RestoreRecord> {
+  const { app } = restore
+  const isComplete = app
+    ? app.result?.isWaiting === false && !appFailure(restore)
+    : isWritten(draft, restore)
+  if (!isComplete) return undefined
 
   const backup = draft.get('dataBackup', restore.backup)!
   release(draft, restore)
@@ -266,6 +294,9 @@ function release(draft: Draft, restore: RestoreRecord, { hasFailed = false } = {
     const released = withStatus(volume, { conditions })
     putVolume(draft, hasFailed ? released : withoutPartialRestore(released))
   }
+
+  const { claim, claimUid = '' } = restore.app?.result ?? {}
+  setClaim(draft, restore, claim ? { name: claim, uid: claimUid } : undefined)
 
   releaseStart(draft, restore)
   endJobs(draft, restore.operation)

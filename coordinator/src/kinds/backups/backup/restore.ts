@@ -3,6 +3,7 @@ import {
   checkLabels,
   checkName,
   localName,
+  parseAppId,
   RESTORING,
   scopeOf,
   setCondition,
@@ -24,13 +25,14 @@ import { canRunJobs } from '../backup-job/jobs.ts'
 import type { BackupRecord, RestoredVolume } from '../backup-job/records.ts'
 import { findReadyBackup } from './lookup.ts'
 import { type RestoreContext, type SavedVm, withoutNetworking } from './networks/index.ts'
+import { planApp, setClaim } from './restore-app.ts'
 import { planInstance } from './restore-instance.ts'
 import { restoredVolumeSpec, restoreMode } from './restore-specs.ts'
 import { reserveStart } from './restore-start.ts'
 import { createRestoredVm } from './restore-vm.ts'
-import { sourceOf } from './source.ts'
+import { type SavedApp, sourceOf } from './source.ts'
 
-/** Restores a backup to a new volume or VM of the backup's tenant. */
+/** Restores a backup to a new volume, VM or app of the backup's tenant. */
 export function decideRestoreBackup(
   state: StateView,
   command: CommandOf<'RestoreBackup'>,
@@ -41,9 +43,13 @@ export function decideRestoreBackup(
   const tenant = ownerOfRestore(backup, command)
   const context: RestoreContext = { draft, command, backup, tenant, notes: new Set() }
   const saved = command.disk === '' ? savedVmOf(context) : undefined
+  const app = command.disk === '' ? sourceOf(backup).app : undefined
   if (!['', tenant].includes(scopeOf(command.name))) {
-    refuseInvalid(`name: a restored ${saved ? 'VM' : 'volume'} belongs to the owner of its backup`)
+    const noun = app ? 'app' : 'volume'
+    refuseInvalid(`name: a restored ${saved ? 'VM' : noun} belongs to the owner of its backup`)
   }
+
+  if (app) return restoreApp(context, app)
 
   const vm = saved && createVm(context, saved)
   const disks = vm ? disksOf(vm, backup) : [createRestoredVolume(context)]
@@ -64,6 +70,26 @@ export function decideRestoreBackup(
   })
   draft.event('Normal', 'BackupRestoreStarted', subject, [message, ...context.notes].join('; '))
   return draft.decision({ name, operation, notes: [...context.notes] })
+}
+
+function restoreApp(context: RestoreContext, saved: SavedApp): Decision {
+  const { backup, command, draft, notes } = context
+  const app = planApp(context, saved)
+
+  // The app's own name may be that of a volume, and CSI names its volumes like this.
+  const forClaim = { ...command, name: `pvc-${derivedUid(draft.stamp.uid, 'claim')}`, labels: {} }
+  const volumes = backup.status.disks.map(() =>
+    prepareNewVolume(draft, backup, createRestoredVolume({ ...context, command: forClaim })),
+  )
+
+  setClaim(draft, { app, volumes }, { name: parseAppId(app.id).name, uid: '' })
+
+  const subject = `app/${app.id}`
+  const message = `restoring backup "${backup.meta.name}"`
+  const operation = startOperation(draft, 'BackupRestore', subject, message)
+  draft.put('dataBackupRestore', operation, { operation, backup: backup.meta.name, volumes, app })
+  draft.event('Normal', 'BackupRestoreStarted', subject, [message, ...notes].join('; '))
+  return draft.decision({ name: app.id, operation, notes: [...notes] })
 }
 
 function createVm(context: RestoreContext, saved: SavedVm): VirtualMachine {
@@ -131,7 +157,11 @@ function createRestoredVolume(context: RestoreContext): RestoreDisk {
   const { backup, command, draft, tenant } = context
   const disks = backup.status.disks.map(({ name }) => name)
   const index = command.disk === '' ? 0 : disks.indexOf(command.disk)
-  if (index < 0) refuseInvalid(`disk: backup "${backup.meta.name}" has only ${disks.join(', ')}`)
+  if (index < 0) {
+    refuseInvalid(
+      `disk: backup "${backup.meta.name}" has ${disks.length > 0 ? `only ${disks.join(', ')}` : 'no disks'}`,
+    )
+  }
 
   const saved = sourceOf(backup).volumes[index]!
   const name = newId(context, 'volume', saved.name)

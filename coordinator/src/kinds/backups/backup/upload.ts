@@ -33,6 +33,7 @@ import {
 } from '../backup-job/jobs.ts'
 import { accessOf } from '../backup-job/node-faults.ts'
 import type { BackupJob, BackupRecord } from '../backup-job/records.ts'
+import { appFailover } from './app-source.ts'
 import { baseOf, endChain, markAsBase } from './base.ts'
 import { hasCorruption, recordUploadChecks } from './damage.ts'
 import { backupsInRepository, putBackup, targetClaim } from './lookup.ts'
@@ -97,6 +98,7 @@ function failOnError(draft: Draft, backup: BackupRecord): StepResult<BackupRecor
     : (jobError(jobs) ??
       separateTarget(draft.state, backup) ??
       snapshotFailure(draft, backup) ??
+      appFailover(draft.state, backup) ??
       quotaFailure(draft.state, backup, jobs))
 
   return failure ? abandon(draft, backup, failure) : undefined
@@ -250,7 +252,9 @@ function uploadBase(
 }
 
 function startCommit(draft: Draft, backup: BackupRecord, uploaded: readonly BackupJob[]): void {
-  const node = chooseNode(draft.state, backup.spec.target, uploaded[0]!.node) ?? uploaded[0]!.node
+  const node = chooseNode(draft.state, backup.spec.target, uploaded[0]?.node) ?? uploaded[0]?.node
+  if (node === undefined) return
+
   const chains = uploaded.map(({ status }) => status.layers!)
   const repository = repositoryOf(draft.state, backup)
   const job = { id: jobId(backup, 'commit'), node, target: backup.spec.target }
@@ -288,7 +292,7 @@ function finishWhenCommitted(draft: Draft, backup: BackupRecord): StepResult<Bac
   )
 
   const bytes = disks.reduce((sum, { layerBytes }) => sum + layerBytes, 0)
-  return [backup, `backed up ${formatSize(bytes)}`]
+  return [backup, `backed up ${backup.hasNoDisks ? 'its spec and passwords' : formatSize(bytes)}`]
 }
 
 /** The `readAt` of a backup that has just been uploaded. */
@@ -310,5 +314,5 @@ function readTime(
     return (base && lastFullRead(state, base)) ?? 0
   })
 
-  return Math.min(...times)
+  return Math.min(stamp.now, ...times)
 }

@@ -1,4 +1,4 @@
-/** Computes which VMs and volumes have a backup, how old it is, and when one was last restored. */
+/** Computes which VMs, apps and volumes have a backup, how old it is, and when one was last restored. */
 
 import type { Backup, BackupCoverage, BackupSummary, Schedule } from '@keelson/shared/model'
 import type { StateView } from '../../../state/index.ts'
@@ -6,7 +6,14 @@ import { lastFullRead } from '../backup-job/full-read.ts'
 import { isMisdated } from './clock.ts'
 import { dueBefore } from './cron.ts'
 import { goodBackups } from './recovery-points.ts'
-import { allSources, isExcluded, type Source, selectorOf, vmsWithDisk } from './sources.ts'
+import {
+  allSources,
+  appWithData,
+  isExcluded,
+  type Source,
+  selectorOf,
+  vmsWithDisk,
+} from './sources.ts'
 
 /** The coverage of a source, with the source. */
 export type Coverage = BackupCoverage & Source
@@ -63,7 +70,7 @@ export function isStateBackupOverdue(state: StateView, now: number): boolean {
 
 /**
  * The coverage of the sources in `visible`, which may be a tenant's view of `state`, in order of
- * subject. A VM's disk is listed only if it has backups or a schedule of its own.
+ * subject. The disk of a VM or app is listed only if it has backups or a schedule of its own.
  */
 export function backupCoverage(state: StateView, now: number, visible = state): Coverage[] {
   const expectations = [...state.table('schedule').values()]
@@ -77,10 +84,10 @@ export function backupCoverage(state: StateView, now: number, visible = state): 
     const good = goodBackups(state, source)
     const backups = good.filter((backup) => isAvailable(state, backup))
     const expected = expectations.filter(({ selects }) => selects(source))
-    const isDisk = vmsWithDisk(state, source).length > 0
+    const isDisk = vmsWithDisk(state, source).length > 0 || appWithData(state, source) !== undefined
     if (good.length + expected.length === 0 && isDisk) continue
 
-    // The current data of a disk is in the backups of its VM, which has its own row.
+    // The current data of a disk is in the backups of its VM or app, which has its own row.
     const newestAt = newestOf(good, now)?.meta.createdAt ?? now
     const isStale = expected.length === 0 && !isDisk && now - newestAt >= STALE_BACKUP_MS
 
@@ -90,6 +97,7 @@ export function backupCoverage(state: StateView, now: number, visible = state): 
       subject: source.subject,
       meta: source.meta,
       tenant: source.meta.tenant ?? '',
+      ...(source.specOnly && { specOnly: true }),
       backupCount: backups.length,
       ...(good.length > backups.length && { unavailableCount: good.length - backups.length }),
       ...knownTimes(
@@ -112,7 +120,9 @@ export function summarizeCoverage(rows: readonly BackupCoverage[]): BackupSummar
     sources: rows.length,
     missing: rows.length - covered.length,
     overdue: rows.filter(({ overdue }) => overdue).length,
-    untested: covered.filter(({ lastRestoreAt }) => lastRestoreAt === undefined).length,
+    untested: covered.filter(
+      ({ lastRestoreAt, specOnly }) => lastRestoreAt === undefined && !specOnly,
+    ).length,
     ...knownTimes(
       latest(covered.map(({ lastBackupAt }) => lastBackupAt)),
       latest(covered.map(({ lastRestoreAt }) => lastRestoreAt)),

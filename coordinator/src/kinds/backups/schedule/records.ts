@@ -3,7 +3,7 @@ import type { Schedule } from '@keelson/shared/model'
 
 /** The work of a run on one source. */
 export interface ScheduleTask {
-  /** "vm/ID", "volume/ID" or "cluster/state". */
+  /** That of a source, or "cluster/state". */
   readonly subject: string
   readonly sourceUid: string
   readonly stage: 'Start' | 'Wait' | 'Prune'

@@ -1,5 +1,5 @@
 /** A task that takes a snapshot or backup, waits for it, and applies retention. */
-import { EXPENDABLE_LABEL, flatName, localName } from '@keelson/shared/model'
+import { appNamePrefix, EXPENDABLE_LABEL, flatName, localName } from '@keelson/shared/model'
 import { DRAIN_GRACE_MS, drainAwaiting } from '../../cluster/rebalance/waiting-drains.ts'
 import { idFor } from '../../common/ids.ts'
 import type { NamedKind } from '../../common/tenancy.ts'
@@ -45,7 +45,8 @@ function drainOf({ draft: { state } }: TaskContext, { kind, meta }: Source): str
 function createPoint({ attempt, draft, schedule }: TaskContext, { kind, meta }: Source): Attempt {
   const { now, uid } = draft.stamp
   const time = new Date(now).toISOString().slice(0, 16).replace(/[-:]/g, '').replace('T', '-')
-  const name = `${localName(meta.name).slice(0, MAX_PREFIX_LENGTH)}-${time}-${uid.slice(0, 6)}`
+  const prefix = kind === 'app' ? appNamePrefix(meta.name) : localName(meta.name)
+  const name = `${prefix.slice(0, MAX_PREFIX_LENGTH)}-${time}-${uid.slice(0, 6)}`
   const id = (table: NamedKind): string => idFor(draft.state, table, meta.tenant ?? '', name)
   const owned = { [SCHEDULE_LABEL]: flatName(schedule.meta.name) }
   if (schedule.spec.action === 'Backup') {
@@ -55,6 +56,7 @@ function createPoint({ attempt, draft, schedule }: TaskContext, { kind, meta }: 
       target: schedule.spec.target,
       volume: kind === 'volume' ? meta.name : '',
       virtualMachine: kind === 'vm' ? meta.name : '',
+      ...(kind === 'app' && { app: meta.name }),
       full: false,
       ignoresQuota: schedule.meta.tenant === undefined,
     })

@@ -36,7 +36,7 @@ function restoreDisk(
   const result = context.attempt('RestoreBackup', {
     backup: meta.name,
     name: idFor(state, 'volume', meta.tenant ?? '', name),
-    disk: spec.virtualMachine === '' ? '' : status.disks[restoredDisks]!.name,
+    disk: spec.volume !== '' ? '' : status.disks[restoredDisks]!.name,
     storageClass: '',
     pool: '',
     replicas: 1,

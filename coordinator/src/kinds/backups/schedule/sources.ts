@@ -1,4 +1,4 @@
-/** The VMs and volumes that a schedule selects. */
+/** The VMs, apps and volumes that a schedule selects. */
 import {
   isImageCopy,
   isWithin,
@@ -7,23 +7,31 @@ import {
   type Schedule,
   type VirtualMachine,
 } from '@keelson/shared/model'
-import type { StateView, VmRecord } from '../../../state/index.ts'
+import { createGrouping, type StateView, type VmRecord } from '../../../state/index.ts'
+import type { AppRecord } from '../../cluster/app/records.ts'
+import { dataVolumeOf } from '../../cluster/app/report.ts'
 import { isScratchVolume } from '../../common/scratch-volume.ts'
 import { volumeOf } from '../../storage/volume/writers.ts'
 import { writableDisks } from '../../vms/vm-snapshot/disks.ts'
 import type { ScheduleTask } from './records.ts'
 
-/** A VM or volume with data of its own. */
+/** A VM, app or volume with data of its own. */
 export interface Source {
-  readonly kind: 'vm' | 'volume'
-  /** "vm/ID" or "volume/ID". */
+  readonly kind: 'app' | 'vm' | 'volume'
+  /** "app/ID", "vm/ID" or "volume/ID". */
   readonly subject: string
   readonly meta: ObjectMeta
+  /** An app whose backups have no volume. */
+  readonly specOnly?: true
 }
 
-/** Whether its owner has declared that a VM or volume needs no backup. */
+const NO_BACKUP = 'keelson.io/no-backup'
+
+const appsByTenant = createGrouping<AppRecord>(({ meta }) => meta.tenant ?? '')
+
+/** Whether its owner has declared that a source needs no backup. */
 export function isExcluded({ labels }: ObjectMeta): boolean {
-  return labels['keelson.io/no-backup'] === 'true'
+  return labels[NO_BACKUP] === 'true'
 }
 
 /** A corrupt VM record has a finding of its own, and must not hide those of all other sources. */
@@ -35,7 +43,22 @@ function dataVolumesOf({ spec }: VirtualMachine): readonly string[] {
   }
 }
 
+function appSource(state: StateView, subject: string): Source | undefined {
+  const app = state.table('managedApp').get(subject.slice('app/'.length))
+  if (!app) return undefined
+  if (!app.savesData) return { kind: 'app', subject, meta: app.meta, specOnly: true }
+
+  // An app that has never run has nothing to save, and one whose volume is gone no longer has.
+  const volume = dataVolumeOf(state, app)
+  if (!volume) return undefined
+
+  const labels = { ...app.meta.labels, ...(isExcluded(volume.meta) && { [NO_BACKUP]: 'true' }) }
+  return { kind: 'app', subject, meta: { ...app.meta, labels } }
+}
+
 function sourceAt(state: StateView, subject: string): Source | undefined {
+  if (subject.startsWith('app/')) return appSource(state, subject)
+
   const kind = subject.startsWith('vm/') ? 'vm' : 'volume'
   const id = subject.slice(kind.length + 1)
   const vm: VmRecord | undefined = kind === 'vm' ? state.virtualMachines.get(id) : undefined
@@ -58,7 +81,12 @@ export function sourceOfTask(state: StateView, task: ScheduleTask): Source | und
 
 /** The sources whose subject sorts after `cursor`, in order. */
 export function* allSources(state: StateView, cursor = ''): Generator<Source> {
-  const tables = { vm: state.virtualMachines, volume: state.volumes }
+  const tables = {
+    app: state.table('managedApp'),
+    vm: state.virtualMachines,
+    volume: state.volumes,
+  }
+
   for (const [kind, table] of Object.entries(tables)) {
     for (const id of table.sortedIds()) {
       const subject = `${kind}/${id}`
@@ -70,10 +98,22 @@ export function* allSources(state: StateView, cursor = ''): Generator<Source> {
 
 /** The VMs that have this source as a writable disk. */
 export function vmsWithDisk(state: StateView, { kind, meta }: Source): VirtualMachine[] {
-  if (kind === 'vm') return []
+  if (kind !== 'volume') return []
   return [...state.nodeIndex.vmsOf(meta.name)]
     .flatMap((name) => state.virtualMachines.get(name) ?? [])
     .filter((vm) => dataVolumesOf(vm).includes(meta.name))
+}
+
+/** The app whose backups have the data of this volume, which is its primary's or a copy of that. */
+export function appWithData(state: StateView, { kind, meta }: Source): Source | undefined {
+  if (kind !== 'volume') return undefined
+
+  const app = appsByTenant(state.table('managedApp'), meta.tenant ?? '').find(
+    ({ savesData, volumeUids }) => savesData && volumeUids.includes(meta.uid),
+  )
+
+  const source = app && appSource(state, `app/${app.meta.name}`)
+  return source && !isExcluded(source.meta) ? source : undefined
 }
 
 /** Returns a test for whether the schedule selects a source. */
@@ -94,6 +134,13 @@ export function selectorOf(state: StateView, schedule: Schedule): (source: Sourc
   return (source) => {
     if (!matches(source.meta) || isExempt(source.meta)) return false
     if (sources !== 'All') return source.kind === (sources === 'Vms' ? 'vm' : 'volume')
-    return !vmsWithDisk(state, source).some(({ meta }) => matches(meta))
+
+    // Apps have no snapshots, and a restore test needs a disk.
+    if (source.kind === 'app') {
+      return action === 'Backup' || (action === 'RestoreTest' && !source.specOnly)
+    }
+
+    const app = action === 'Snapshot' ? undefined : appWithData(state, source)
+    return ![...vmsWithDisk(state, source), app].some((one) => one && matches(one.meta))
   }
 }

@@ -1,8 +1,9 @@
-/** Records user actions on managed apps as events. The apps themselves are stored in Kubernetes. */
+/** Records what backups and events need of managed apps, which are themselves stored in Kubernetes. */
 
 import { createDraft, type StateView } from '../../../state/index.ts'
-import type { CommandOf, Decision } from '../../common/command.ts'
+import type { CommandOf, Decision, Labels } from '../../common/command.ts'
 import { defineKind } from '../../kind.ts'
+import { decideForgetApp, decideReportApp } from './report.ts'
 
 declare module '../../common/command.ts' {
   interface Commands {
@@ -17,10 +18,29 @@ declare module '../../common/command.ts' {
         | 'KubeconfigIssued'
       readonly message: string
     }
+    readonly ReportApp: {
+      /** "tenant-shop/Postgres/db". */
+      readonly app: string
+      readonly uid: string
+      readonly createdAt: number
+      readonly labels: Labels
+      readonly definition: string
+      readonly volumeUids: readonly string[]
+      readonly savesData: boolean
+      readonly dataVolumeUid: string
+      readonly isStateless: boolean
+    }
+    readonly ForgetApp: { readonly app: string }
   }
 }
 
-export const app = defineKind({ decisions: { RecordAppDeed: decideRecordAppDeed } })
+export const app = defineKind({
+  decisions: {
+    ForgetApp: decideForgetApp,
+    RecordAppDeed: decideRecordAppDeed,
+    ReportApp: decideReportApp,
+  },
+})
 
 /** Emits an event for a user's action on a managed app, such as reading its secret. */
 function decideRecordAppDeed(

@@ -29,7 +29,7 @@ export const protobufPackage = "keelson.v1";
 
 export const protobufFileName = "keelson/v1/backup.proto";
 
-/** Backups of volumes and VMs. */
+/** Backups of volumes, VMs and managed apps. */
 
 /** Lifecycle phase of a backup. */
 export const BackupPhase = {
@@ -107,7 +107,7 @@ export function backupPhaseToJSON(object: BackupPhase): string {
   }
 }
 
-/** A point-in-time copy of a volume or VM in a backup target. It outlives its source. */
+/** A point-in-time copy of a volume, VM or managed app in a backup target. It outlives its source. */
 export interface Backup {
   /** Resource metadata. The tenant is that of the source. */
   meta:
@@ -125,12 +125,17 @@ export interface Backup {
 export interface BackupSpec {
   /** Backup target. May be empty in a request if only one target is writable. */
   target: string;
-  /** Volume to back up; empty for a VM. */
+  /** Volume to back up; empty for another source. */
   volume: string;
-  /** VM to back up, with all its disks, firmware state, spec and networks; empty for a volume. */
+  /** VM to back up, with all its disks, firmware state, spec and networks; empty for another source. */
   virtualMachine: string;
   /** Read all data, even if an incremental backup is possible. */
   full: boolean;
+  /**
+   * Managed app to back up, with its spec and passwords, such as "tenant-shop/Postgres/db"; absent
+   * for another source.
+   */
+  app?: string | undefined;
 }
 
 /** Observed state of a backup. */
@@ -139,7 +144,7 @@ export interface BackupStatus {
   phase: BackupPhase;
   /** Progress or error message. */
   message: string;
-  /** UID of the volume or VM. */
+  /** UID of the source. */
   sourceUid: string;
   /** The volumes in the backup. */
   disks: BackupDisk[];
@@ -160,7 +165,7 @@ export interface BackupStatus {
    * back, and a successful verification or restore always does.
    */
   damaged: boolean;
-  /** When the cluster learned that the volume or VM had been deleted. */
+  /** When the cluster learned that the source had been deleted. */
   sourceDeletedAt?:
     | Date
     | undefined;
@@ -179,12 +184,16 @@ export interface BackupStatus {
     | string
     | undefined;
   /** UID of that tenant; absent in the backups of early releases. */
-  formerTenantUid?: string | undefined;
+  formerTenantUid?:
+    | string
+    | undefined;
+  /** The app keeps data, but its kind is backed up with only its spec and passwords. */
+  lacksData?: boolean | undefined;
 }
 
 /** One volume in a backup. */
 export interface BackupDisk {
-  /** Name of the VM's disk; "data" in the backup of a volume. */
+  /** Name of the VM's disk; "data" in the backup of a volume or app. */
   name: string;
   /** The source volume. */
   volume: string;
@@ -207,9 +216,9 @@ export interface CreateBackupRequest {
   name: string;
   /** Backup target; may be empty if only one target is writable. */
   target: string;
-  /** Volume to back up; empty for a VM. */
+  /** Volume to back up; empty for another source. */
   volume: string;
-  /** VM to back up; empty for a volume. */
+  /** VM to back up; empty for another source. */
   virtualMachine: string;
   /** Read all data, even if an incremental backup is possible. */
   full: boolean;
@@ -217,6 +226,8 @@ export interface CreateBackupRequest {
   labels: { [key: string]: string };
   /** Validate the request without changing anything. */
   dryRun: boolean;
+  /** Managed app to back up, such as "tenant-shop/Postgres/db"; absent for another source. */
+  app?: string | undefined;
 }
 
 export interface CreateBackupRequest_LabelsEntry {
@@ -238,9 +249,9 @@ export interface CreateBackupResponse {
 export interface RestoreBackupRequest {
   /** Name of the backup. */
   backup: string;
-  /** Name of the new volume or VM; empty for the name of the source. */
+  /** Name of the new volume, VM or app; empty for the name of the source. */
   name: string;
-  /** Restore only this disk of a VM, to a volume. */
+  /** Restore only this disk of a VM or app, to a volume. */
   disk: string;
   /** Storage class of the new volumes; empty for that of the source, if it exists. */
   storageClass: string;
@@ -265,11 +276,11 @@ export interface RestoreBackupRequest_LabelsEntry {
 
 /** The object being restored. */
 export interface RestoreBackupResponse {
-  /** The new volume; absent for a VM. */
+  /** The new volume; absent for a VM or app. */
   volume:
     | Volume
     | undefined;
-  /** The new VM; absent for a volume. */
+  /** The new VM; absent for a volume or app. */
   virtualMachine:
     | VirtualMachine
     | undefined;
@@ -277,6 +288,11 @@ export interface RestoreBackupResponse {
   operation: string;
   /** Other objects that the restore creates, and differences from the source. */
   notes: string[];
+  /**
+   * The new app, such as "tenant-shop/Postgres/db"; absent for a volume or VM. It exists once the
+   * operation has succeeded.
+   */
+  app?: string | undefined;
 }
 
 /** Which backup to verify. */
@@ -509,7 +525,7 @@ export const Backup: MessageFns<Backup> = {
 };
 
 function createBaseBackupSpec(): BackupSpec {
-  return { target: "", volume: "", virtualMachine: "", full: false };
+  return { target: "", volume: "", virtualMachine: "", full: false, app: undefined };
 }
 
 export const BackupSpec: MessageFns<BackupSpec> = {
@@ -525,6 +541,9 @@ export const BackupSpec: MessageFns<BackupSpec> = {
     }
     if (message.full !== false) {
       writer.uint32(32).bool(message.full);
+    }
+    if (message.app !== undefined) {
+      writer.uint32(42).string(message.app);
     }
     return writer;
   },
@@ -574,6 +593,14 @@ export const BackupSpec: MessageFns<BackupSpec> = {
             message.full = reader.bool();
             continue;
           }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.app = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -596,6 +623,7 @@ export const BackupSpec: MessageFns<BackupSpec> = {
         ? globalThis.String(object.virtual_machine)
         : "",
       full: isSet(object.full) ? globalThis.Boolean(object.full) : false,
+      app: isSet(object.app) ? globalThis.String(object.app) : undefined,
     };
   },
 
@@ -613,6 +641,9 @@ export const BackupSpec: MessageFns<BackupSpec> = {
     if (message.full !== false) {
       obj.full = message.full;
     }
+    if (message.app !== undefined) {
+      obj.app = message.app;
+    }
     return obj;
   },
 
@@ -625,6 +656,7 @@ export const BackupSpec: MessageFns<BackupSpec> = {
     message.volume = object.volume ?? "";
     message.virtualMachine = object.virtualMachine ?? "";
     message.full = object.full ?? false;
+    message.app = object.app ?? undefined;
     return message;
   },
 };
@@ -643,6 +675,7 @@ function createBaseBackupStatus(): BackupStatus {
     orderedAt: undefined,
     formerTenant: undefined,
     formerTenantUid: undefined,
+    lacksData: undefined,
   };
 }
 
@@ -683,6 +716,9 @@ export const BackupStatus: MessageFns<BackupStatus> = {
     }
     if (message.formerTenantUid !== undefined) {
       writer.uint32(98).string(message.formerTenantUid);
+    }
+    if (message.lacksData !== undefined) {
+      writer.uint32(104).bool(message.lacksData);
     }
     return writer;
   },
@@ -796,6 +832,14 @@ export const BackupStatus: MessageFns<BackupStatus> = {
             message.formerTenantUid = reader.string();
             continue;
           }
+          case 13: {
+            if (tag !== 104) {
+              break;
+            }
+
+            message.lacksData = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -854,6 +898,11 @@ export const BackupStatus: MessageFns<BackupStatus> = {
         : isSet(object.former_tenant_uid)
         ? globalThis.String(object.former_tenant_uid)
         : undefined,
+      lacksData: isSet(object.lacksData)
+        ? globalThis.Boolean(object.lacksData)
+        : isSet(object.lacks_data)
+        ? globalThis.Boolean(object.lacks_data)
+        : undefined,
     };
   },
 
@@ -895,6 +944,9 @@ export const BackupStatus: MessageFns<BackupStatus> = {
     if (message.formerTenantUid !== undefined) {
       obj.formerTenantUid = message.formerTenantUid;
     }
+    if (message.lacksData !== undefined) {
+      obj.lacksData = message.lacksData;
+    }
     return obj;
   },
 
@@ -915,6 +967,7 @@ export const BackupStatus: MessageFns<BackupStatus> = {
     message.orderedAt = object.orderedAt ?? undefined;
     message.formerTenant = object.formerTenant ?? undefined;
     message.formerTenantUid = object.formerTenantUid ?? undefined;
+    message.lacksData = object.lacksData ?? undefined;
     return message;
   },
 };
@@ -1085,7 +1138,16 @@ export const BackupDisk: MessageFns<BackupDisk> = {
 };
 
 function createBaseCreateBackupRequest(): CreateBackupRequest {
-  return { name: "", target: "", volume: "", virtualMachine: "", full: false, labels: {}, dryRun: false };
+  return {
+    name: "",
+    target: "",
+    volume: "",
+    virtualMachine: "",
+    full: false,
+    labels: {},
+    dryRun: false,
+    app: undefined,
+  };
 }
 
 export const CreateBackupRequest: MessageFns<CreateBackupRequest> = {
@@ -1110,6 +1172,9 @@ export const CreateBackupRequest: MessageFns<CreateBackupRequest> = {
     });
     if (message.dryRun !== false) {
       writer.uint32(56).bool(message.dryRun);
+    }
+    if (message.app !== undefined) {
+      writer.uint32(66).string(message.app);
     }
     return writer;
   },
@@ -1186,6 +1251,14 @@ export const CreateBackupRequest: MessageFns<CreateBackupRequest> = {
             message.dryRun = reader.bool();
             continue;
           }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.app = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1228,6 +1301,7 @@ export const CreateBackupRequest: MessageFns<CreateBackupRequest> = {
         : isSet(object.dry_run)
         ? globalThis.Boolean(object.dry_run)
         : false,
+      app: isSet(object.app) ? globalThis.String(object.app) : undefined,
     };
   },
 
@@ -1260,6 +1334,9 @@ export const CreateBackupRequest: MessageFns<CreateBackupRequest> = {
     if (message.dryRun !== false) {
       obj.dryRun = message.dryRun;
     }
+    if (message.app !== undefined) {
+      obj.app = message.app;
+    }
     return obj;
   },
 
@@ -1283,6 +1360,7 @@ export const CreateBackupRequest: MessageFns<CreateBackupRequest> = {
       {},
     );
     message.dryRun = object.dryRun ?? false;
+    message.app = object.app ?? undefined;
     return message;
   },
 };
@@ -1817,7 +1895,7 @@ export const RestoreBackupRequest_LabelsEntry: MessageFns<RestoreBackupRequest_L
 };
 
 function createBaseRestoreBackupResponse(): RestoreBackupResponse {
-  return { volume: undefined, virtualMachine: undefined, operation: "", notes: [] };
+  return { volume: undefined, virtualMachine: undefined, operation: "", notes: [], app: undefined };
 }
 
 export const RestoreBackupResponse: MessageFns<RestoreBackupResponse> = {
@@ -1833,6 +1911,9 @@ export const RestoreBackupResponse: MessageFns<RestoreBackupResponse> = {
     }
     for (const v of message.notes) {
       writer.uint32(34).string(v!);
+    }
+    if (message.app !== undefined) {
+      writer.uint32(42).string(message.app);
     }
     return writer;
   },
@@ -1882,6 +1963,14 @@ export const RestoreBackupResponse: MessageFns<RestoreBackupResponse> = {
             message.notes.push(reader.string());
             continue;
           }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.app = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1904,6 +1993,7 @@ export const RestoreBackupResponse: MessageFns<RestoreBackupResponse> = {
         : undefined,
       operation: isSet(object.operation) ? globalThis.String(object.operation) : "",
       notes: globalThis.Array.isArray(object?.notes) ? object.notes.map((e: any) => globalThis.String(e)) : [],
+      app: isSet(object.app) ? globalThis.String(object.app) : undefined,
     };
   },
 
@@ -1921,6 +2011,9 @@ export const RestoreBackupResponse: MessageFns<RestoreBackupResponse> = {
     if (message.notes?.length) {
       obj.notes = message.notes;
     }
+    if (message.app !== undefined) {
+      obj.app = message.app;
+    }
     return obj;
   },
 
@@ -1937,6 +2030,7 @@ export const RestoreBackupResponse: MessageFns<RestoreBackupResponse> = {
       : undefined;
     message.operation = object.operation ?? "";
     message.notes = object.notes?.map((e) => e) || [];
+    message.app = object.app ?? undefined;
     return message;
   },
 };
@@ -3251,8 +3345,8 @@ export const BackupServiceService = {
     responseDeserialize: (value: Buffer): WatchBackupsResponse => WatchBackupsResponse.decode(value),
   },
   /**
-   * Restores a backup to a new volume or VM, which is deleted if the restore fails. ALREADY_EXISTS
-   * if the name is taken.
+   * Restores a backup to a new volume, VM or app, which is deleted if the restore fails.
+   * ALREADY_EXISTS if the name is taken.
    */
   restoreBackup: {
     path: "/keelson.v1.BackupService/RestoreBackup" as const,
@@ -3318,8 +3412,8 @@ export interface BackupServiceServer extends UntypedServiceImplementation {
   /** Streams backups and their changes. */
   watchBackups: handleServerStreamingCall<WatchBackupsRequest, WatchBackupsResponse>;
   /**
-   * Restores a backup to a new volume or VM, which is deleted if the restore fails. ALREADY_EXISTS
-   * if the name is taken.
+   * Restores a backup to a new volume, VM or app, which is deleted if the restore fails.
+   * ALREADY_EXISTS if the name is taken.
    */
   restoreBackup: handleUnaryCall<RestoreBackupRequest, RestoreBackupResponse>;
   /** Reads all data of a backup from the target and compares its checksums. */
@@ -3399,8 +3493,8 @@ export interface BackupServiceClient extends Client {
     options?: Partial<CallOptions>,
   ): ClientReadableStream<WatchBackupsResponse>;
   /**
-   * Restores a backup to a new volume or VM, which is deleted if the restore fails. ALREADY_EXISTS
-   * if the name is taken.
+   * Restores a backup to a new volume, VM or app, which is deleted if the restore fails.
+   * ALREADY_EXISTS if the name is taken.
    */
   restoreBackup(
     request: RestoreBackupRequest,

@@ -105,7 +105,10 @@ export function scheduleActionToJSON(object: ScheduleAction): string {
 export const ScheduleSources = {
   /** SCHEDULE_SOURCES_UNSPECIFIED - Defaults to ALL. */
   SCHEDULE_SOURCES_UNSPECIFIED: 0,
-  /** SCHEDULE_SOURCES_ALL - VMs, and volumes that are not writable disks of a selected VM. */
+  /**
+   * SCHEDULE_SOURCES_ALL - VMs, managed apps, and volumes whose data is not saved with a selected VM or app. Snapshots
+   * leave out apps, and include their volumes.
+   */
   SCHEDULE_SOURCES_ALL: 1,
   /** SCHEDULE_SOURCES_VMS - Only VMs. */
   SCHEDULE_SOURCES_VMS: 2,
@@ -278,9 +281,9 @@ export interface ScheduleFailure {
   retryAt?: Date | undefined;
 }
 
-/** The backups of one VM or volume. Only Ready, undamaged backups in a Ready target count. */
+/** The backups of one VM, app or volume. Only Ready, undamaged backups in a Ready target count. */
 export interface BackupCoverage {
-  /** The source, such as "vm/web" or "volume/data". */
+  /** The source, such as "vm/web", "volume/data" or "app/tenant-shop/Postgres/db". */
   subject: string;
   /** Its tenant; empty for none. */
   tenant: string;
@@ -306,12 +309,16 @@ export interface BackupCoverage {
     | number
     | undefined;
   /** When all data of one of the backups was last read from its target and found intact. */
-  lastFullReadAt?: Date | undefined;
+  lastFullReadAt?:
+    | Date
+    | undefined;
+  /** The source is an app whose backups have only its spec and passwords. */
+  specOnly?: boolean | undefined;
 }
 
 /** Totals of the backup coverage. */
 export interface BackupSummary {
-  /** Number of VMs and volumes. */
+  /** Number of VMs, apps and volumes. */
   sources: number;
   /** Sources without a backup. */
   missing: number;
@@ -1436,6 +1443,7 @@ function createBaseBackupCoverage(): BackupCoverage {
     overdue: false,
     unavailableCount: undefined,
     lastFullReadAt: undefined,
+    specOnly: undefined,
   };
 }
 
@@ -1467,6 +1475,9 @@ export const BackupCoverage: MessageFns<BackupCoverage> = {
     }
     if (message.lastFullReadAt !== undefined) {
       Timestamp.encode(toTimestamp(message.lastFullReadAt), writer.uint32(74).fork()).join();
+    }
+    if (message.specOnly !== undefined) {
+      writer.uint32(80).bool(message.specOnly);
     }
     return writer;
   },
@@ -1556,6 +1567,14 @@ export const BackupCoverage: MessageFns<BackupCoverage> = {
             message.lastFullReadAt = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
             continue;
           }
+          case 10: {
+            if (tag !== 80) {
+              break;
+            }
+
+            message.specOnly = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1599,6 +1618,11 @@ export const BackupCoverage: MessageFns<BackupCoverage> = {
         : isSet(object.last_full_read_at)
         ? fromJsonTimestamp(object.last_full_read_at)
         : undefined,
+      specOnly: isSet(object.specOnly)
+        ? globalThis.Boolean(object.specOnly)
+        : isSet(object.spec_only)
+        ? globalThis.Boolean(object.spec_only)
+        : undefined,
     };
   },
 
@@ -1631,6 +1655,9 @@ export const BackupCoverage: MessageFns<BackupCoverage> = {
     if (message.lastFullReadAt !== undefined) {
       obj.lastFullReadAt = message.lastFullReadAt.toISOString();
     }
+    if (message.specOnly !== undefined) {
+      obj.specOnly = message.specOnly;
+    }
     return obj;
   },
 
@@ -1648,6 +1675,7 @@ export const BackupCoverage: MessageFns<BackupCoverage> = {
     message.overdue = object.overdue ?? false;
     message.unavailableCount = object.unavailableCount ?? undefined;
     message.lastFullReadAt = object.lastFullReadAt ?? undefined;
+    message.specOnly = object.specOnly ?? undefined;
     return message;
   },
 };

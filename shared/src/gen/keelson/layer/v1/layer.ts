@@ -12,9 +12,12 @@ import {
   Client,
   type ClientDuplexStream,
   type ClientOptions,
+  type ClientUnaryCall,
   type handleBidiStreamingCall,
+  type handleUnaryCall,
   makeGenericClientConstructor,
   type Metadata,
+  type ServiceError,
   type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
 
@@ -65,6 +68,84 @@ export interface AnswerQuestionsResponse {
   request: Buffer;
   /** Tenant that the user is limited to, with those below it; empty if there is none. */
   tenant: string;
+}
+
+/** The present state of an app. */
+export interface ReportAppRequest {
+  /** Such as "tenant-shop/Postgres/db". */
+  app: string;
+  /** UID of its object; empty if the app is gone. */
+  uid: string;
+  /** Creation time of its object, in epoch seconds. */
+  createdAtSeconds: number;
+  /** Labels of its object. */
+  labels: { [key: string]: string };
+  /** Its spec and passwords, as JSON that only the layer interprets. */
+  definition: string;
+  /** UIDs of the volumes of its claims. */
+  volumeUids: string[];
+  /** Whether its kind can start from one volume. */
+  savesData: boolean;
+  /** UID of that volume, such as the primary's; empty while there is none. */
+  dataVolumeUid: string;
+  /** It keeps no data, so its spec and passwords are all that a backup needs. */
+  isStateless: boolean;
+}
+
+export interface ReportAppRequest_LabelsEntry {
+  key: string;
+  value: string;
+}
+
+/** No fields. */
+export interface ReportAppResponse {
+}
+
+/** Results of earlier attempts. */
+export interface ReportAppRestoresRequest {
+  /** At most one for each restore. */
+  results: AppRestoreResult[];
+}
+
+/** What an attempt to create a restored app has come to. */
+export interface AppRestoreResult {
+  /** Name of the restore's operation. */
+  operation: string;
+  /** The attempt will be repeated. */
+  isWaiting: boolean;
+  /** Why the app was not created; empty if it was. After a failure, none of its objects is left. */
+  message: string;
+  /** Name of the claim that has the restored volume; empty without one. */
+  claim: string;
+  /** UID of that claim. */
+  claimUid: string;
+}
+
+/** The apps to create. */
+export interface ReportAppRestoresResponse {
+  /** The first few of them. */
+  restores: AppRestore[];
+}
+
+/** An app to create from a backup. */
+export interface AppRestore {
+  /** Name of the restore's operation. */
+  operation: string;
+  /** Such as "tenant-shop/Postgres/db". */
+  app: string;
+  /** Labels of its object. */
+  labels: { [key: string]: string };
+  /** As in ReportAppRequest. */
+  definition: string;
+  /** UID of the volume with its data; empty if the backup has none. */
+  volumeUid: string;
+  /** A tenant has asked for it, and may not create every kind. */
+  isForTenant: boolean;
+}
+
+export interface AppRestore_LabelsEntry {
+  key: string;
+  value: string;
 }
 
 function createBaseAnswerQuestionsRequest(): AnswerQuestionsRequest {
@@ -408,6 +489,955 @@ export const AnswerQuestionsResponse: MessageFns<AnswerQuestionsResponse> = {
   },
 };
 
+function createBaseReportAppRequest(): ReportAppRequest {
+  return {
+    app: "",
+    uid: "",
+    createdAtSeconds: 0,
+    labels: {},
+    definition: "",
+    volumeUids: [],
+    savesData: false,
+    dataVolumeUid: "",
+    isStateless: false,
+  };
+}
+
+export const ReportAppRequest: MessageFns<ReportAppRequest> = {
+  encode(message: ReportAppRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.app !== "") {
+      writer.uint32(10).string(message.app);
+    }
+    if (message.uid !== "") {
+      writer.uint32(18).string(message.uid);
+    }
+    if (message.createdAtSeconds !== 0) {
+      writer.uint32(24).uint32(message.createdAtSeconds);
+    }
+    globalThis.Object.entries(message.labels).forEach(([key, value]: [string, string]) => {
+      ReportAppRequest_LabelsEntry.encode({ key: key as any, value }, writer.uint32(34).fork()).join();
+    });
+    if (message.definition !== "") {
+      writer.uint32(42).string(message.definition);
+    }
+    for (const v of message.volumeUids) {
+      writer.uint32(50).string(v!);
+    }
+    if (message.savesData !== false) {
+      writer.uint32(56).bool(message.savesData);
+    }
+    if (message.dataVolumeUid !== "") {
+      writer.uint32(66).string(message.dataVolumeUid);
+    }
+    if (message.isStateless !== false) {
+      writer.uint32(72).bool(message.isStateless);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ReportAppRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseReportAppRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.app = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.uid = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.createdAtSeconds = reader.uint32();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            const entry4 = ReportAppRequest_LabelsEntry.decode(reader, reader.uint32());
+            if (entry4.value !== undefined) {
+              message.labels[entry4.key] = entry4.value;
+            }
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.definition = reader.string();
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.volumeUids.push(reader.string());
+            continue;
+          }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.savesData = reader.bool();
+            continue;
+          }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.dataVolumeUid = reader.string();
+            continue;
+          }
+          case 9: {
+            if (tag !== 72) {
+              break;
+            }
+
+            message.isStateless = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): ReportAppRequest {
+    return {
+      app: isSet(object.app) ? globalThis.String(object.app) : "",
+      uid: isSet(object.uid) ? globalThis.String(object.uid) : "",
+      createdAtSeconds: isSet(object.createdAtSeconds)
+        ? globalThis.Number(object.createdAtSeconds)
+        : isSet(object.created_at_seconds)
+        ? globalThis.Number(object.created_at_seconds)
+        : 0,
+      labels: isObject(object.labels)
+        ? (globalThis.Object.entries(object.labels) as [string, any][]).reduce(
+          (acc: { [key: string]: string }, [key, value]: [string, any]) => {
+            globalThis.Object.defineProperty(acc, key, {
+              value: globalThis.String(value),
+              enumerable: true,
+              configurable: true,
+              writable: true,
+            });
+            return acc;
+          },
+          {},
+        )
+        : {},
+      definition: isSet(object.definition) ? globalThis.String(object.definition) : "",
+      volumeUids: globalThis.Array.isArray(object?.volumeUids)
+        ? object.volumeUids.map((e: any) => globalThis.String(e))
+        : globalThis.Array.isArray(object?.volume_uids)
+        ? object.volume_uids.map((e: any) => globalThis.String(e))
+        : [],
+      savesData: isSet(object.savesData)
+        ? globalThis.Boolean(object.savesData)
+        : isSet(object.saves_data)
+        ? globalThis.Boolean(object.saves_data)
+        : false,
+      dataVolumeUid: isSet(object.dataVolumeUid)
+        ? globalThis.String(object.dataVolumeUid)
+        : isSet(object.data_volume_uid)
+        ? globalThis.String(object.data_volume_uid)
+        : "",
+      isStateless: isSet(object.isStateless)
+        ? globalThis.Boolean(object.isStateless)
+        : isSet(object.is_stateless)
+        ? globalThis.Boolean(object.is_stateless)
+        : false,
+    };
+  },
+
+  toJSON(message: ReportAppRequest): unknown {
+    const obj: any = {};
+    if (message.app !== "") {
+      obj.app = message.app;
+    }
+    if (message.uid !== "") {
+      obj.uid = message.uid;
+    }
+    if (message.createdAtSeconds !== 0) {
+      obj.createdAtSeconds = Math.round(message.createdAtSeconds);
+    }
+    if (message.labels) {
+      const entries = globalThis.Object.entries(message.labels) as [string, string][];
+      if (entries.length > 0) {
+        obj.labels = {};
+        entries.forEach(([k, v]) => {
+          obj.labels[k] = v;
+        });
+      }
+    }
+    if (message.definition !== "") {
+      obj.definition = message.definition;
+    }
+    if (message.volumeUids?.length) {
+      obj.volumeUids = message.volumeUids;
+    }
+    if (message.savesData !== false) {
+      obj.savesData = message.savesData;
+    }
+    if (message.dataVolumeUid !== "") {
+      obj.dataVolumeUid = message.dataVolumeUid;
+    }
+    if (message.isStateless !== false) {
+      obj.isStateless = message.isStateless;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<ReportAppRequest>, I>>(base?: I): ReportAppRequest {
+    return ReportAppRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ReportAppRequest>, I>>(object: I): ReportAppRequest {
+    const message = createBaseReportAppRequest();
+    message.app = object.app ?? "";
+    message.uid = object.uid ?? "";
+    message.createdAtSeconds = object.createdAtSeconds ?? 0;
+    message.labels = (globalThis.Object.entries(object.labels ?? {}) as [string, string][]).reduce(
+      (acc: { [key: string]: string }, [key, value]: [string, string]) => {
+        if (value !== undefined) {
+          acc[key] = globalThis.String(value);
+        }
+        return acc;
+      },
+      {},
+    );
+    message.definition = object.definition ?? "";
+    message.volumeUids = object.volumeUids?.map((e) => e) || [];
+    message.savesData = object.savesData ?? false;
+    message.dataVolumeUid = object.dataVolumeUid ?? "";
+    message.isStateless = object.isStateless ?? false;
+    return message;
+  },
+};
+
+function createBaseReportAppRequest_LabelsEntry(): ReportAppRequest_LabelsEntry {
+  return { key: "", value: "" };
+}
+
+export const ReportAppRequest_LabelsEntry: MessageFns<ReportAppRequest_LabelsEntry> = {
+  encode(message: ReportAppRequest_LabelsEntry, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.key !== "") {
+      writer.uint32(10).string(message.key);
+    }
+    if (message.value !== "") {
+      writer.uint32(18).string(message.value);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ReportAppRequest_LabelsEntry {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseReportAppRequest_LabelsEntry();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.key = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.value = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): ReportAppRequest_LabelsEntry {
+    return {
+      key: isSet(object.key) ? globalThis.String(object.key) : "",
+      value: isSet(object.value) ? globalThis.String(object.value) : "",
+    };
+  },
+
+  toJSON(message: ReportAppRequest_LabelsEntry): unknown {
+    const obj: any = {};
+    if (message.key !== "") {
+      obj.key = message.key;
+    }
+    if (message.value !== "") {
+      obj.value = message.value;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<ReportAppRequest_LabelsEntry>, I>>(base?: I): ReportAppRequest_LabelsEntry {
+    return ReportAppRequest_LabelsEntry.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ReportAppRequest_LabelsEntry>, I>>(object: I): ReportAppRequest_LabelsEntry {
+    const message = createBaseReportAppRequest_LabelsEntry();
+    message.key = object.key ?? "";
+    message.value = object.value ?? "";
+    return message;
+  },
+};
+
+function createBaseReportAppResponse(): ReportAppResponse {
+  return {};
+}
+
+export const ReportAppResponse: MessageFns<ReportAppResponse> = {
+  encode(_: ReportAppResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ReportAppResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseReportAppResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(_: any): ReportAppResponse {
+    return {};
+  },
+
+  toJSON(_: ReportAppResponse): unknown {
+    const obj: any = {};
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<ReportAppResponse>, I>>(base?: I): ReportAppResponse {
+    return ReportAppResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ReportAppResponse>, I>>(_: I): ReportAppResponse {
+    const message = createBaseReportAppResponse();
+    return message;
+  },
+};
+
+function createBaseReportAppRestoresRequest(): ReportAppRestoresRequest {
+  return { results: [] };
+}
+
+export const ReportAppRestoresRequest: MessageFns<ReportAppRestoresRequest> = {
+  encode(message: ReportAppRestoresRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.results) {
+      AppRestoreResult.encode(v!, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ReportAppRestoresRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseReportAppRestoresRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.results.push(AppRestoreResult.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): ReportAppRestoresRequest {
+    return {
+      results: globalThis.Array.isArray(object?.results)
+        ? object.results.map((e: any) => AppRestoreResult.fromJSON(e))
+        : [],
+    };
+  },
+
+  toJSON(message: ReportAppRestoresRequest): unknown {
+    const obj: any = {};
+    if (message.results?.length) {
+      obj.results = message.results.map((e) => AppRestoreResult.toJSON(e));
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<ReportAppRestoresRequest>, I>>(base?: I): ReportAppRestoresRequest {
+    return ReportAppRestoresRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ReportAppRestoresRequest>, I>>(object: I): ReportAppRestoresRequest {
+    const message = createBaseReportAppRestoresRequest();
+    message.results = object.results?.map((e) => AppRestoreResult.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseAppRestoreResult(): AppRestoreResult {
+  return { operation: "", isWaiting: false, message: "", claim: "", claimUid: "" };
+}
+
+export const AppRestoreResult: MessageFns<AppRestoreResult> = {
+  encode(message: AppRestoreResult, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.operation !== "") {
+      writer.uint32(10).string(message.operation);
+    }
+    if (message.isWaiting !== false) {
+      writer.uint32(16).bool(message.isWaiting);
+    }
+    if (message.message !== "") {
+      writer.uint32(26).string(message.message);
+    }
+    if (message.claim !== "") {
+      writer.uint32(34).string(message.claim);
+    }
+    if (message.claimUid !== "") {
+      writer.uint32(42).string(message.claimUid);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): AppRestoreResult {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseAppRestoreResult();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.operation = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.isWaiting = reader.bool();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.message = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.claim = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.claimUid = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): AppRestoreResult {
+    return {
+      operation: isSet(object.operation) ? globalThis.String(object.operation) : "",
+      isWaiting: isSet(object.isWaiting)
+        ? globalThis.Boolean(object.isWaiting)
+        : isSet(object.is_waiting)
+        ? globalThis.Boolean(object.is_waiting)
+        : false,
+      message: isSet(object.message) ? globalThis.String(object.message) : "",
+      claim: isSet(object.claim) ? globalThis.String(object.claim) : "",
+      claimUid: isSet(object.claimUid)
+        ? globalThis.String(object.claimUid)
+        : isSet(object.claim_uid)
+        ? globalThis.String(object.claim_uid)
+        : "",
+    };
+  },
+
+  toJSON(message: AppRestoreResult): unknown {
+    const obj: any = {};
+    if (message.operation !== "") {
+      obj.operation = message.operation;
+    }
+    if (message.isWaiting !== false) {
+      obj.isWaiting = message.isWaiting;
+    }
+    if (message.message !== "") {
+      obj.message = message.message;
+    }
+    if (message.claim !== "") {
+      obj.claim = message.claim;
+    }
+    if (message.claimUid !== "") {
+      obj.claimUid = message.claimUid;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<AppRestoreResult>, I>>(base?: I): AppRestoreResult {
+    return AppRestoreResult.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<AppRestoreResult>, I>>(object: I): AppRestoreResult {
+    const message = createBaseAppRestoreResult();
+    message.operation = object.operation ?? "";
+    message.isWaiting = object.isWaiting ?? false;
+    message.message = object.message ?? "";
+    message.claim = object.claim ?? "";
+    message.claimUid = object.claimUid ?? "";
+    return message;
+  },
+};
+
+function createBaseReportAppRestoresResponse(): ReportAppRestoresResponse {
+  return { restores: [] };
+}
+
+export const ReportAppRestoresResponse: MessageFns<ReportAppRestoresResponse> = {
+  encode(message: ReportAppRestoresResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.restores) {
+      AppRestore.encode(v!, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ReportAppRestoresResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseReportAppRestoresResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.restores.push(AppRestore.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): ReportAppRestoresResponse {
+    return {
+      restores: globalThis.Array.isArray(object?.restores)
+        ? object.restores.map((e: any) => AppRestore.fromJSON(e))
+        : [],
+    };
+  },
+
+  toJSON(message: ReportAppRestoresResponse): unknown {
+    const obj: any = {};
+    if (message.restores?.length) {
+      obj.restores = message.restores.map((e) => AppRestore.toJSON(e));
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<ReportAppRestoresResponse>, I>>(base?: I): ReportAppRestoresResponse {
+    return ReportAppRestoresResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ReportAppRestoresResponse>, I>>(object: I): ReportAppRestoresResponse {
+    const message = createBaseReportAppRestoresResponse();
+    message.restores = object.restores?.map((e) => AppRestore.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseAppRestore(): AppRestore {
+  return { operation: "", app: "", labels: {}, definition: "", volumeUid: "", isForTenant: false };
+}
+
+export const AppRestore: MessageFns<AppRestore> = {
+  encode(message: AppRestore, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.operation !== "") {
+      writer.uint32(10).string(message.operation);
+    }
+    if (message.app !== "") {
+      writer.uint32(18).string(message.app);
+    }
+    globalThis.Object.entries(message.labels).forEach(([key, value]: [string, string]) => {
+      AppRestore_LabelsEntry.encode({ key: key as any, value }, writer.uint32(26).fork()).join();
+    });
+    if (message.definition !== "") {
+      writer.uint32(34).string(message.definition);
+    }
+    if (message.volumeUid !== "") {
+      writer.uint32(42).string(message.volumeUid);
+    }
+    if (message.isForTenant !== false) {
+      writer.uint32(48).bool(message.isForTenant);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): AppRestore {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseAppRestore();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.operation = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.app = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            const entry3 = AppRestore_LabelsEntry.decode(reader, reader.uint32());
+            if (entry3.value !== undefined) {
+              message.labels[entry3.key] = entry3.value;
+            }
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.definition = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.volumeUid = reader.string();
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.isForTenant = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): AppRestore {
+    return {
+      operation: isSet(object.operation) ? globalThis.String(object.operation) : "",
+      app: isSet(object.app) ? globalThis.String(object.app) : "",
+      labels: isObject(object.labels)
+        ? (globalThis.Object.entries(object.labels) as [string, any][]).reduce(
+          (acc: { [key: string]: string }, [key, value]: [string, any]) => {
+            globalThis.Object.defineProperty(acc, key, {
+              value: globalThis.String(value),
+              enumerable: true,
+              configurable: true,
+              writable: true,
+            });
+            return acc;
+          },
+          {},
+        )
+        : {},
+      definition: isSet(object.definition) ? globalThis.String(object.definition) : "",
+      volumeUid: isSet(object.volumeUid)
+        ? globalThis.String(object.volumeUid)
+        : isSet(object.volume_uid)
+        ? globalThis.String(object.volume_uid)
+        : "",
+      isForTenant: isSet(object.isForTenant)
+        ? globalThis.Boolean(object.isForTenant)
+        : isSet(object.is_for_tenant)
+        ? globalThis.Boolean(object.is_for_tenant)
+        : false,
+    };
+  },
+
+  toJSON(message: AppRestore): unknown {
+    const obj: any = {};
+    if (message.operation !== "") {
+      obj.operation = message.operation;
+    }
+    if (message.app !== "") {
+      obj.app = message.app;
+    }
+    if (message.labels) {
+      const entries = globalThis.Object.entries(message.labels) as [string, string][];
+      if (entries.length > 0) {
+        obj.labels = {};
+        entries.forEach(([k, v]) => {
+          obj.labels[k] = v;
+        });
+      }
+    }
+    if (message.definition !== "") {
+      obj.definition = message.definition;
+    }
+    if (message.volumeUid !== "") {
+      obj.volumeUid = message.volumeUid;
+    }
+    if (message.isForTenant !== false) {
+      obj.isForTenant = message.isForTenant;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<AppRestore>, I>>(base?: I): AppRestore {
+    return AppRestore.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<AppRestore>, I>>(object: I): AppRestore {
+    const message = createBaseAppRestore();
+    message.operation = object.operation ?? "";
+    message.app = object.app ?? "";
+    message.labels = (globalThis.Object.entries(object.labels ?? {}) as [string, string][]).reduce(
+      (acc: { [key: string]: string }, [key, value]: [string, string]) => {
+        if (value !== undefined) {
+          acc[key] = globalThis.String(value);
+        }
+        return acc;
+      },
+      {},
+    );
+    message.definition = object.definition ?? "";
+    message.volumeUid = object.volumeUid ?? "";
+    message.isForTenant = object.isForTenant ?? false;
+    return message;
+  },
+};
+
+function createBaseAppRestore_LabelsEntry(): AppRestore_LabelsEntry {
+  return { key: "", value: "" };
+}
+
+export const AppRestore_LabelsEntry: MessageFns<AppRestore_LabelsEntry> = {
+  encode(message: AppRestore_LabelsEntry, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.key !== "") {
+      writer.uint32(10).string(message.key);
+    }
+    if (message.value !== "") {
+      writer.uint32(18).string(message.value);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): AppRestore_LabelsEntry {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseAppRestore_LabelsEntry();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.key = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.value = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): AppRestore_LabelsEntry {
+    return {
+      key: isSet(object.key) ? globalThis.String(object.key) : "",
+      value: isSet(object.value) ? globalThis.String(object.value) : "",
+    };
+  },
+
+  toJSON(message: AppRestore_LabelsEntry): unknown {
+    const obj: any = {};
+    if (message.key !== "") {
+      obj.key = message.key;
+    }
+    if (message.value !== "") {
+      obj.value = message.value;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<AppRestore_LabelsEntry>, I>>(base?: I): AppRestore_LabelsEntry {
+    return AppRestore_LabelsEntry.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<AppRestore_LabelsEntry>, I>>(object: I): AppRestore_LabelsEntry {
+    const message = createBaseAppRestore_LabelsEntry();
+    message.key = object.key ?? "";
+    message.value = object.value ?? "";
+    return message;
+  },
+};
+
 /** Questions of users about what only Kubernetes knows. The token needs the role `kubernetes`. */
 export type LayerServiceService = typeof LayerServiceService;
 export const LayerServiceService = {
@@ -423,11 +1453,37 @@ export const LayerServiceService = {
       Buffer.from(AnswerQuestionsResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): AnswerQuestionsResponse => AnswerQuestionsResponse.decode(value),
   },
+  /** Records what a backup of a managed app saves, or that the app is gone. */
+  reportApp: {
+    path: "/keelson.layer.v1.LayerService/ReportApp" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ReportAppRequest): Buffer => Buffer.from(ReportAppRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ReportAppRequest => ReportAppRequest.decode(value),
+    responseSerialize: (value: ReportAppResponse): Buffer => Buffer.from(ReportAppResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ReportAppResponse => ReportAppResponse.decode(value),
+  },
+  /** Records what has become of restores of apps, and returns those that wait for the layer. */
+  reportAppRestores: {
+    path: "/keelson.layer.v1.LayerService/ReportAppRestores" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ReportAppRestoresRequest): Buffer =>
+      Buffer.from(ReportAppRestoresRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ReportAppRestoresRequest => ReportAppRestoresRequest.decode(value),
+    responseSerialize: (value: ReportAppRestoresResponse): Buffer =>
+      Buffer.from(ReportAppRestoresResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ReportAppRestoresResponse => ReportAppRestoresResponse.decode(value),
+  },
 } as const;
 
 export interface LayerServiceServer extends UntypedServiceImplementation {
   /** Lets a layer answer, for as long as the call lasts. Of several the one that came last is asked. */
   answerQuestions: handleBidiStreamingCall<AnswerQuestionsRequest, AnswerQuestionsResponse>;
+  /** Records what a backup of a managed app saves, or that the app is gone. */
+  reportApp: handleUnaryCall<ReportAppRequest, ReportAppResponse>;
+  /** Records what has become of restores of apps, and returns those that wait for the layer. */
+  reportAppRestores: handleUnaryCall<ReportAppRestoresRequest, ReportAppRestoresResponse>;
 }
 
 export interface LayerServiceClient extends Client {
@@ -438,6 +1494,38 @@ export interface LayerServiceClient extends Client {
     metadata: Metadata,
     options?: Partial<CallOptions>,
   ): ClientDuplexStream<AnswerQuestionsRequest, AnswerQuestionsResponse>;
+  /** Records what a backup of a managed app saves, or that the app is gone. */
+  reportApp(
+    request: ReportAppRequest,
+    callback: (error: ServiceError | null, response: ReportAppResponse) => void,
+  ): ClientUnaryCall;
+  reportApp(
+    request: ReportAppRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ReportAppResponse) => void,
+  ): ClientUnaryCall;
+  reportApp(
+    request: ReportAppRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ReportAppResponse) => void,
+  ): ClientUnaryCall;
+  /** Records what has become of restores of apps, and returns those that wait for the layer. */
+  reportAppRestores(
+    request: ReportAppRestoresRequest,
+    callback: (error: ServiceError | null, response: ReportAppRestoresResponse) => void,
+  ): ClientUnaryCall;
+  reportAppRestores(
+    request: ReportAppRestoresRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ReportAppRestoresResponse) => void,
+  ): ClientUnaryCall;
+  reportAppRestores(
+    request: ReportAppRestoresRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ReportAppRestoresResponse) => void,
+  ): ClientUnaryCall;
 }
 
 export const LayerServiceClient = makeGenericClientConstructor(
@@ -469,6 +1557,10 @@ export type DeepPartial<T> = T extends bigint ? string | number | bigint
 type KeysOfUnion<T> = T extends T ? keyof T : never;
 export type Exact<P, I extends P> = P extends Builtin ? P
   : P & { [K in keyof P]: Exact<P[K], I[K]> } & { [K in Exclude<keyof I, KeysOfUnion<P>>]: never };
+
+function isObject(value: any): boolean {
+  return typeof value === "object" && value !== null;
+}
 
 function isSet(value: any): boolean {
   return value !== null && value !== undefined;
