@@ -215,3 +215,25 @@ it('asks for consent to lose a missing keeper whose new replica had never report
     await wait(1_000)
     await expectWaitAfterLosing(scenario, ['n3'])
   }))
+
+it('doubts no volume for a missing keeper that was already marked as lost', () =>
+  runScenario({}, async (scenario) => {
+    const { createVolume, faults, run, state, wait } = scenario
+    await postponeHealing(scenario)
+    await createVolume('v', { replicas: 2, nodes: ['n1', 'n2'] })
+    await wait(5_000)
+
+    faults.destroy('n2')
+    await wait(20_000)
+
+    // The store is lost before the transaction that removes the node's replicas.
+    void run('LoseNode', { node: 'n2', acceptDataLoss: false }).catch(() => undefined)
+    await scenario.until(() => state().nodes.get('n2')?.meta.deletionRequestedAt, 1)
+    await wait(2)
+    await recover(scenario, loseStore(scenario))
+
+    await wait(20_000)
+    expect(state().nodes.has('n2')).toBe(false)
+    await run('AttachVolume', { ...ATTACH, node: 'n1' })
+    await untilWritten(scenario)
+  }))

@@ -6,7 +6,7 @@ import type { ArchiveKey } from '@keelson/shared/archive'
 import { KeelsonError } from '@keelson/shared/errors'
 import type { Position } from '@keelson/shared/model'
 import type { Clock, Rng } from '@keelson/shared/runtime'
-import { missingKeeperWrites, volumesInDoubt } from '../../kinds/index.ts'
+import { mayHaveLaterOrders, missingKeeperWrites, volumesInDoubt } from '../../kinds/index.ts'
 import { findInHistory } from '../../state/index.ts'
 import { createAdmission, createPipeline } from '../commit/index.ts'
 import { openMemoryStore, type Store } from '../index.ts'
@@ -110,7 +110,8 @@ export async function replayArchives(options: ReplayOptions): Promise<Replay> {
 
   const store = openMemoryStore(disk)
   const unread = keepers.filter((keeper) => logs.every(({ node }) => node !== keeper))
-  const waitingVolumes = volumesInDoubt(state, unread)
+  const maybeAhead = unread.filter((node) => mayHaveLaterOrders(state, node))
+  const waitingVolumes = volumesInDoubt(state, maybeAhead)
   await recordUnheardNodes(store, history, unread, options)
 
   const counts = {

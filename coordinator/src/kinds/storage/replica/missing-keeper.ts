@@ -24,15 +24,21 @@ import { activeWriters, lacksDisks, withWriter } from './writers.ts'
 /** Yields one transaction at a time. Each must be applied to `state` before the next is taken. */
 export function* missingKeeperWrites(
   state: StateView,
-  { keepers, missing }: Readonly<Record<'keepers' | 'missing', readonly string[]>>,
+  archives: Readonly<Record<'keepers' | 'missing', readonly string[]>>,
   stamp: Stamp,
 ): Generator<readonly Write[]> {
+  const { keepers } = archives
+  const missing = archives.missing.filter((node) => mayHaveLaterOrders(state, node))
+
   const hasReplica = (node: string): boolean =>
     [...state.nodeIndex.volumesOn(node)].some((name) => isReplicated(state.volumes.get(name)!))
 
   // Most of these are running, and marks for all would doubt nearly every volume. The cluster
   // therefore holds until each has reported or is offline, and marks only for the latter.
-  const others = state.nodes.sortedIds().filter((one) => !keepers.includes(one) && hasReplica(one))
+  const others = state.nodes
+    .sortedIds()
+    .filter((one) => !keepers.includes(one) && hasReplica(one) && mayHaveLaterOrders(state, one))
+
   const hold = others.length > 0 && { awaitsReport: true as const }
 
   for (const node of [...missing, ...others]) {
@@ -54,6 +60,15 @@ export function* missingKeeperWrites(
     doubtVolume(draft, name, missing)
     yield draft.decision({}).writes
   }
+}
+
+/**
+ * A node that is marked as lost cannot connect, so a state with that mark has all of its orders.
+ * One that an earlier recovery still awaits keeps the doubts of that one.
+ */
+export function mayHaveLaterOrders(state: StateView, node: string): boolean {
+  const { awaitsReport, meta } = state.nodes.get(node) ?? {}
+  return meta?.deletionRequestedAt === undefined || awaitsReport === true
 }
 
 /** The volumes to which these nodes may have written without a record. */
