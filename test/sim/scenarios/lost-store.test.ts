@@ -221,8 +221,10 @@ it('doubts no volume for a missing keeper that was already marked as lost', () =
     const { createVolume, faults, run, state, wait } = scenario
     await postponeHealing(scenario)
     await createVolume('v', { replicas: 2, nodes: ['n1', 'n2'] })
-    await wait(5_000)
+    await run('AttachVolume', { ...ATTACH, node: 'n1' })
+    await untilWritten(scenario)
 
+    const restartAgent = faults.killAgent('n1')
     faults.destroy('n2')
     await wait(20_000)
 
@@ -230,10 +232,10 @@ it('doubts no volume for a missing keeper that was already marked as lost', () =
     void run('LoseNode', { node: 'n2', acceptDataLoss: false }).catch(() => undefined)
     await scenario.until(() => state().nodes.get('n2')?.meta.deletionRequestedAt, 1)
     await wait(2)
-    await recover(scenario, loseStore(scenario))
+    expect((await recover(scenario, loseStore(scenario))).waitingVolumes).toEqual([])
 
+    restartAgent()
     await wait(20_000)
     expect(state().nodes.has('n2')).toBe(false)
-    await run('AttachVolume', { ...ATTACH, node: 'n1' })
     await untilWritten(scenario)
   }))
