@@ -10,6 +10,7 @@ import {
   expectRepaired,
   kernelOf,
   migrateVm,
+  nodesOf,
   postponeHealing,
   statusOf,
   untilWritten,
@@ -177,4 +178,26 @@ it('names the link that an empty replica needs before it can be used', () =>
     expect((await attempt('AttachVolume', { ...ATTACH, node: 'n3' }))?.details).toEqual([
       'restore the replication link from n3 to n1 or n2, or use it on n1 or n2',
     ])
+  }))
+
+it('returns a waiting VM to the sole copy of DRBD 8.4, which has booted without its peer', () =>
+  runScenario({ drbd: 8 }, async (scenario) => {
+    const { createVm, faults, guestsOf, isWriting, run, state, until, wait } = scenario
+    await postponeHealing(scenario)
+    const first = await createVm('web', 2)
+    const [peer = '', spare = ''] = nodesOf(scenario, 'web-root').filter((node) => node !== first)
+
+    // The move lists the writer as the sole copy, but its disk never learns that.
+    const boot = faults.powerOff(first)
+    await run('MoveReplica', { volume: 'web-root', fromNode: peer, toNode: spare, toPool: '' })
+    await wait(3_000)
+    await run('CancelOperation', { name: state().runningOperations()[0]!.meta.name })
+    await wait(20_000)
+    faults.cutReplication(peer)
+    await run('ConfirmNodeOff', { node: first, why: 'no light is on' })
+    await until(() => state().virtualMachines.get('web')!.status.node === peer)
+
+    boot()
+    await until(() => isWriting('web'))
+    expect(guestsOf('web')).toEqual([first])
   }))

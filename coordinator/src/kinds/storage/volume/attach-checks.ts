@@ -65,7 +65,7 @@ export function withUsableReplica(
   if (isLeaving) {
     // A retired replica stays until another is proven current.
     const obstacle = whyNoneCurrent(state, volume) ?? whyNotWritable(state, volume)
-    const details = obstacle ? [obstacle.problem, obstacle.remedy] : []
+    const details = obstacle ? [obstacle.problem, obstacle.remedy] : whyKept(state, volume, node)
     refuseVolume(volume, `is still being removed from ${node}`, ...details)
   }
 
@@ -82,6 +82,18 @@ export function withUsableReplica(
   requireRemoteData(state, volume, node)
   requireDisklessSupport(state, volume, node)
   return localReplica ? volume : addDisklessClient(state, volume, node)
+}
+
+/** What a retired replica on the node waits for beside a current one; empty if there is nothing. */
+function whyKept(state: StateView, volume: Volume, node: string): readonly string[] {
+  const current = replicasWithAllWrites(state, volume)
+  const behind = dataReplicas(volume).filter((replica) => !current.includes(replica))
+  if (!volume.status.retiredNodes?.includes(node) || behind.length === 0) return []
+
+  return [
+    `it keeps its data until the replica on ${behind.map((one) => one.node).join(' or ')} is in sync`,
+    ...behind.flatMap((replica) => remedyForNoSource(state, volume, replica)),
+  ]
 }
 
 /** Raises FAILED_PRECONDITION unless the replica has every write, or `force` accepts its data. */

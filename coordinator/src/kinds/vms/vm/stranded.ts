@@ -24,9 +24,11 @@ export function nodesForStrandedVm(state: StateView, vm: VirtualMachine): readon
   const refused = showsAttachRefusal(vm) ? unattachedVolumes(state, vm) : []
   const failed = failedDisksOf(state, vm).map(({ meta }) => meta.name)
   const blockedVolumes = [...refused, ...failed, ...volumesInFailedPools(state, vm)]
+
+  // As for an attachment, a current replica need not be Ready: on DRBD 8.4, it may await its peer.
   const usableNodesPerVolume = blockedVolumes.map((name) =>
     replicasWithAllWrites(state, state.volumes.get(name)!).flatMap(({ node, phase }) =>
-      phase === 'Ready' ? node : [],
+      phase === 'Failed' ? [] : node,
     ),
   )
 
