@@ -267,7 +267,7 @@ function build(source: Source, mistakes: YamlDiagnostic[]): App {
       Object.entries({
         ...identityOf(instance),
         formerUsers: formerUsers(passwords, previousUsers, usersOf(instance)),
-        isFromBackup: instance.isRestored ?? false,
+        isFromBackup: instance.isFromBackup ?? false,
         live: toCelValueWithDefaults(live),
         platform: toCelValueWithDefaults(platform),
         spec: toCelValueWithDefaults(spec, schema),

@@ -321,6 +321,21 @@ it('a Redis app warns if its servers have no password', () => {
   expect(render({}, { running }).warnings).toEqual([expect.stringContaining('the pods rfr-0')])
 })
 
+it('a Redis app from a backup runs only the restored server until that is ready', () => {
+  const instance = { name: 'a', namespace: 'tenant-shop', passwords: {}, spec: { replicas: 2 } }
+  const replicas = (isFromBackup: boolean, live = {}) =>
+    [
+      ...load('redis')
+        .render({ ...instance, isFromBackup, live })
+        .objects.values(),
+    ].find(({ kind }) => kind === 'RedisFailover')!.spec
+
+  const servers = { spec: { replicas: 1 }, status: { readyReplicas: 1 } }
+  expect(replicas(true)).toMatchObject({ redis: { replicas: 1 } })
+  expect(replicas(true, { servers })).toMatchObject({ redis: { replicas: 2 } })
+  expect(replicas(false)).toMatchObject({ redis: { replicas: 2 } })
+})
+
 describe('an Etcd app', () => {
   const render = renderer('etcd')
   const { spec } = render({}).objects.get('cluster')!
