@@ -67,8 +67,8 @@ export function* missingKeeperWrites(
  * One that an earlier recovery still awaits keeps the doubts of that one.
  */
 export function mayHaveLaterOrders(state: StateView, node: string): boolean {
-  const { awaitsReport, meta } = state.nodes.get(node) ?? {}
-  return meta?.deletionRequestedAt === undefined || awaitsReport === true
+  const record = state.nodes.get(node)
+  return record?.meta.deletionRequestedAt === undefined || record.awaitsReport === true
 }
 
 /** The volumes to which these nodes may have written without a record. */
