@@ -20,6 +20,7 @@ export const SITE_TESTS = {
   'talos-init': 'test/talos/init/init.test.ts',
   kubernetes: 'test/kubernetes/adopt.test.ts',
   apps: 'test/kubernetes/app-service.test.ts',
+  'app-backups': 'test/kubernetes/app-backups.test.ts',
 } as const
 
 /** A set of stand-ins for what examples connect to. */
@@ -29,6 +30,8 @@ export type Site = keyof typeof SITE_TESTS
 export function siteOf({ path, values, verb }: ParsedCommand): Site {
   if (path === 'vm import') return String(values.from).endsWith('.ova') ? 'cluster' : 'hypervisor'
   if (path === 'talos init') return 'talos-init'
+  if (path === 'backup create' && values.app) return 'app-backups'
+  if (path === 'backup restore' && String(values.name).startsWith('db-')) return 'app-backups'
   if (path === 'vm ssh') return 'guest'
   if (/^app (create|credentials show|delete|list|show|update|wait)$/.test(path)) return 'apps'
 
