@@ -9,6 +9,7 @@ spec:
   size: { is: size, default: 10Gi, description: Volume size per cache replica. }
   storageClass: { is: storageClass }
   external: { is: external }
+  vmAccess: { is: vmAccess }
   endpoints:
     description: Backend web servers as host:port, such as 192.0.2.1:80.
     maxItems: 100
@@ -283,6 +284,15 @@ objects:
       metadata: { name: "${name}" }
       spec: { selector: { matchLabels: "${balancers}" }, podMetricsEndpoints: [{ port: health }] }
 
+  $if spec.?vmAccess.orValue(false):
+    vms:
+      apiVersion: v1
+      kind: Service
+      metadata: { name: "${name}-vms", labels: { keelson.io/vm-access: "true" } }
+      spec:
+        selector: ${balancers}
+        ports: [{ name: http, port: 80, targetPort: http }]
+
 ready: >-
   live.balancers.status.readyReplicas == spec.haproxy.replicas &&
   range(spec.nginx.replicas).all(at, live["cache-" + string(at)].status.readyReplicas == 1)
@@ -315,7 +325,9 @@ monitoring:
 
 show:
   storage: ${spec.nginx.replicas} × ${spec.size}
-  services: ["${name}-haproxy"]
+  services:
+    - ${name}-haproxy
+    - $if spec.?vmAccess.orValue(false): ${name}-vms
 
 data: { stateless: true }
 

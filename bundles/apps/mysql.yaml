@@ -28,6 +28,7 @@ spec:
   resources: { is: resources }
   resourcesPreset: { is: preset, default: t1.nano }
   external: { is: external }
+  vmAccess: { is: vmAccess }
   binlogRetentionHours:
     type: integer
     minimum: 1
@@ -377,6 +378,17 @@ objects:
         compression: gzip
         storage: { s3: "${stores.backup}" }
 
+  $if spec.?vmAccess.orValue(false):
+    vms:
+      apiVersion: v1
+      kind: Service
+      metadata: { name: "${name}-vms", labels: { keelson.io/vm-access: "true" } }
+      spec:
+        selector:
+          app.kubernetes.io/instance: ${name}
+          statefulset.kubernetes.io/pod-name: ${live.cluster.status.currentPrimary}
+        ports: [{ name: mariadb, port: 3306 }]
+
 # The operator ends an admin's Grant with "REVOKE ALL PRIVILEGES, GRANT OPTION ON", a syntax error.
 # With the privileges listed one by one, the statement is valid.
 patches:
@@ -460,6 +472,7 @@ show:
   services:
     - ${name}
     - $if spec.replicas > 1: ["${name}-primary", "${name}-secondary"]
+    - $if spec.?vmAccess.orValue(false): ${name}-vms
 
 example:
   replicas: 3

@@ -11,6 +11,7 @@ spec:
   resources: { is: resources }
   resourcesPreset: { is: preset, default: t1.nano }
   external: { is: external }
+  vmAccess: { is: vmAccess }
   allowAnonymous:
     type: boolean
     description: >-
@@ -321,6 +322,15 @@ objects:
         selector: { matchLabels: "${labels}" }
         podMetricsEndpoints: [{ port: metrics }]
 
+  $if spec.?vmAccess.orValue(false):
+    vms:
+      apiVersion: v1
+      kind: Service
+      metadata: { name: "${name}-vms", labels: { keelson.io/vm-access: "true" } }
+      spec:
+        selector: ${labels}
+        ports: [{ name: nats, port: 4222 }]
+
 ready: live.servers.status.readyReplicas == spec.replicas && hasAddress == spec.external
 progress: >-
   ${rollout.?readyReplicas.orValue(0)} of ${spec.replicas} servers are ready${
@@ -361,7 +371,9 @@ show:
   secrets:
     - ${name}-credentials
     - $if hasTls: ${name}.tenant-ca
-  services: ["${name}"]
+  services:
+    - ${name}
+    - $if spec.?vmAccess.orValue(false): ${name}-vms
 
 example:
   replicas: 3

@@ -13,6 +13,7 @@ spec:
   resources: { is: resources }
   resourcesPreset: { is: preset, default: c1.large }
   external: { is: external }
+  vmAccess: { is: vmAccess }
   topologySpreadPolicy:
     {
       type: string,
@@ -282,6 +283,15 @@ objects:
       metadata: { name: "${name}" }
       spec: { selector: *exporter, podMetricsEndpoints: [{ port: metrics }] }
 
+  $if spec.?vmAccess.orValue(false):
+    vms:
+      apiVersion: v1
+      kind: Service
+      metadata: { name: "${name}-vms", labels: { keelson.io/vm-access: "true" } }
+      spec:
+        selector: { opster.io/opensearch-cluster: "${name}", opster.io/opensearch-nodepool: nodes }
+        ports: [{ name: https, port: 9200 }]
+
 ready: >-
   !isVersionRefused && live.cluster.status.phase == "RUNNING" &&
   live.cluster.status.availableNodes >= spec.replicas &&
@@ -331,6 +341,7 @@ show:
     - $if spec.external: ${name}-external
     - $if spec.dashboards.enabled: ${name}-dashboards
     - $if spec.external && spec.dashboards.enabled: ${name}-dashboards-external
+    - $if spec.?vmAccess.orValue(false): ${name}-vms
 
 example:
   replicas: 3

@@ -12,6 +12,7 @@ spec:
   resources: { is: resources }
   resourcesPreset: { is: preset, default: t1.small }
   external: { is: external }
+  vmAccess: { is: vmAccess }
   tls:
     description: TLS with certificates from cert-manager.
     properties:
@@ -214,6 +215,15 @@ objects:
       metadata: { name: "${name}.tenant-ca" }
       data: { ca.crt: '${live.certificate.data["ca.crt"]}' }
 
+  $if spec.?vmAccess.orValue(false):
+    vms:
+      apiVersion: v1
+      kind: Service
+      metadata: { name: "${name}-vms", labels: { keelson.io/vm-access: "true" } }
+      spec:
+        selector: ${labels}
+        ports: [{ name: http, port: 6333 }, { name: grpc, port: 6334 }]
+
 ready: live.servers.status.readyReplicas == spec.replicas
 progress: ${live.?servers.?status.?readyReplicas.orValue(0)} of ${spec.replicas} servers are ready
 
@@ -238,7 +248,10 @@ show:
   secrets:
     - ${name}-apikey
     - $if hasTls: ${name}.tenant-ca
-  services: ["${name}", "${name}-headless"]
+  services:
+    - ${name}
+    - ${name}-headless
+    - $if spec.?vmAccess.orValue(false): ${name}-vms
 
 example:
   replicas: 3

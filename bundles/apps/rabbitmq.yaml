@@ -27,6 +27,7 @@ spec:
   resources: { is: resources }
   resourcesPreset: { is: preset, default: t1.small }
   external: { is: external }
+  vmAccess: { is: vmAccess }
   allowAnonymous:
     type: boolean
     description: >-
@@ -215,6 +216,15 @@ objects:
         selector: { matchLabels: { app.kubernetes.io/name: "${name}" } }
         podMetricsEndpoints: [{ port: prometheus }]
 
+  $if spec.?vmAccess.orValue(false):
+    vms:
+      apiVersion: v1
+      kind: Service
+      metadata: { name: "${name}-vms", labels: { keelson.io/vm-access: "true" } }
+      spec:
+        selector: { app.kubernetes.io/name: "${name}" }
+        ports: [{ name: amqp, port: 5672 }, { name: management, port: 15672 }]
+
 patches:
   - $for user in rotating:
       apiVersion: v1
@@ -268,7 +278,9 @@ show:
   secrets:
     - ${name}-default-user
     - $for user in spec.users: ["${name}-${kebab(user)}-credentials"]
-  services: ["${name}"]
+  services:
+    - ${name}
+    - $if spec.?vmAccess.orValue(false): ${name}-vms
 
 example:
   replicas: 5

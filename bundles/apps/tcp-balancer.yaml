@@ -11,6 +11,7 @@ spec:
   resources: { is: resources }
   resourcesPreset: { is: preset, default: t1.nano }
   external: { is: external }
+  vmAccess: { is: vmAccess }
   httpAndHttps:
     description: Backend settings.
     properties:
@@ -186,6 +187,15 @@ objects:
       metadata: { name: "${name}" }
       spec: { selector: { matchLabels: "${labels}" }, podMetricsEndpoints: [{ port: health }] }
 
+  $if spec.?vmAccess.orValue(false):
+    vms:
+      apiVersion: v1
+      kind: Service
+      metadata: { name: "${name}-vms", labels: { keelson.io/vm-access: "true" } }
+      spec:
+        selector: ${labels}
+        ports: [{ name: http, port: 80, targetPort: http }, { name: https, port: 443, targetPort: https }]
+
 ready: live.balancers.status.readyReplicas == spec.replicas
 progress: >-
   ${live.?balancers.?status.?readyReplicas.orValue(0)} of ${spec.replicas} balancers are ready
@@ -210,7 +220,9 @@ monitoring:
       expr: min by (proxy) (haproxy_backend_active_servers{$app})
 
 show:
-  services: ["${name}-haproxy"]
+  services:
+    - ${name}-haproxy
+    - $if spec.?vmAccess.orValue(false): ${name}-vms
 
 data: { stateless: true }
 
