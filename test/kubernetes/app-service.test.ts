@@ -237,9 +237,34 @@ it('gives the reason when it refuses to issue a kubeconfig, and issues none in a
   await expect(issue({ validForSeconds: 60 })).rejects.toThrow('at least 10 minutes')
   await expect(issue({ apiServer: 'http://127.0.0.1' })).rejects.toThrow('is not a URL such as')
   await expect(issue({ apiServer: '' })).rejects.toThrow('advertises no address')
+})
 
+it("gives a tenant's admin a kubeconfig with no more than an admin's rights, for a day", async () => {
+  const { directory, kubectl, server } = driver.kubernetes
+  const request = { tenant: 'bank', apiServer: server }
   const own = await clientOf(driver.keelson, 'bea', 'admin', 'bank')
-  await expect(own('CreateKubeconfig', request)).rejects.toMatchObject({
+
+  const file = join(directory, 'bank.conf')
+  await writeFile(file, (await own('CreateKubeconfig', request)).kubeconfig)
+
+  const can = (action: string) =>
+    kubectl('--kubeconfig', file, 'auth', 'can-i', ...action.split(' ')).catch(() => 'no\n')
+
+  expect(await can('create postgreses')).toBe('yes\n')
+
+  for (const action of ['create tenants', 'create monitorings', `get postgreses -n ${SPACE}`]) {
+    expect(await can(action), action).toBe('no\n')
+  }
+
+  await expect(own('CreateKubeconfig', { ...request, validForSeconds: 86_401 })).rejects.toThrow(
+    'at most a day',
+  )
+  await expect(own('CreateKubeconfig', { ...request, tenant: 'shop' })).rejects.toMatchObject({
+    code: 'NOT_FOUND',
+  })
+
+  const viewer = await clientOf(driver.keelson, 'vic', 'viewer', 'bank')
+  await expect(viewer('CreateKubeconfig', request)).rejects.toMatchObject({
     code: 'PERMISSION_DENIED',
   })
 })

@@ -207,13 +207,7 @@ export function createAppRequestHandlers(
       const entries = Object.entries(found.data ?? {}).sort(([a], [b]) => (a < b ? -1 : 1))
       return { entries: entries.map(([key, value]) => ({ key, value: textIn(value) })) }
     },
-    async createKubeconfig(request, tenant) {
-      if (tenant !== '') {
-        throw new KeelsonError('PERMISSION_DENIED', 'a kubeconfig requires a cluster-wide token')
-      }
-
-      return issueKubeconfig(api, request)
-    },
+    createKubeconfig: (request, tenant) => issueKubeconfig(api, request, tenant),
     async listBundleComponents(_, tenant) {
       if (tenant !== '') {
         throw new KeelsonError('PERMISSION_DENIED', 'bundles require a cluster-wide token')

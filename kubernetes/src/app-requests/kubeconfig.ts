@@ -1,8 +1,9 @@
 /** Issues kubeconfigs for tenants' service accounts, with tokens that expire. */
 import { isIPv6 } from 'node:net'
 import type { CreateKubeconfigRequest, CreateKubeconfigResponse } from '@keelson/shared/api'
+import { TENANT_ADMIN_ACCOUNT } from '@keelson/shared/apps'
 import { KeelsonError } from '@keelson/shared/errors'
-import { checkName, namespaceOfTenant } from '@keelson/shared/model'
+import { checkName, isWithin, namespaceOfTenant } from '@keelson/shared/model'
 import { sleep, systemClock } from '@keelson/shared/runtime'
 import {
   type ApiServer,
@@ -35,16 +36,24 @@ interface RootCa extends KubeObject {
   readonly data: { readonly 'ca.crt': string }
 }
 
-/** Raises INVALID_ARGUMENT, or FAILED_PRECONDITION if Kubernetes lacks a part of the file. */
+/**
+ * `caller` is the tenant that the caller is limited to, or empty. Raises INVALID_ARGUMENT, or
+ * FAILED_PRECONDITION if Kubernetes lacks a part of the file.
+ */
 export async function issueKubeconfig(
   api: ApiServer,
   request: CreateKubeconfigRequest,
+  caller: string,
 ): Promise<CreateKubeconfigResponse> {
   const namespace = namespaceOfTenant(checkName('tenant', request.tenant))
   const expirationSeconds = request.validForSeconds || DEFAULT_SECONDS
   if (expirationSeconds < SHORTEST_SECONDS) {
     throw new KeelsonError('INVALID_ARGUMENT', 'a kubeconfig must be valid for at least 10 minutes')
   }
+
+  // The tenant's own account has more rights than a tenant's token.
+  const account = caller === '' ? namespace : TENANT_ADMIN_ACCOUNT
+  if (caller !== '') checkTenantRequest(request, caller)
 
   const server = request.apiServer || (await advertisedServer(api))
   if (URL.parse(server)?.protocol !== 'https:') {
@@ -54,13 +63,13 @@ export async function issueKubeconfig(
     )
   }
 
-  const caPem = await awaitNamespace(api, namespace)
+  const caPem = await awaitNamespace(api, namespace, account)
   if (request.dryRun) return { kubeconfig: '', expiresAt: undefined }
 
   const tokenRequest: TokenRequest = {
     apiVersion: 'authentication.k8s.io/v1',
     kind: 'TokenRequest',
-    metadata: { name: namespace, namespace },
+    metadata: { name: account, namespace },
     spec: { expirationSeconds },
   }
 
@@ -82,6 +91,26 @@ export async function issueKubeconfig(
   }
 }
 
+function checkTenantRequest(
+  { tenant, validForSeconds }: CreateKubeconfigRequest,
+  caller: string,
+): void {
+  if (!isWithin(tenant, caller)) {
+    throw new KeelsonError('NOT_FOUND', `tenant "${tenant}" does not exist`)
+  }
+
+  // The kubeconfig outlives the revocation of the token that has asked for it.
+  if (validForSeconds > DEFAULT_SECONDS) {
+    throw new KeelsonError(
+      'PERMISSION_DENIED',
+      "a tenant's token can issue a kubeconfig for at most a day",
+      {
+        details: ['issue a new one when it expires, or ask a cluster administrator'],
+      },
+    )
+  }
+}
+
 /** The layer's own address for the API server usually works only inside the cluster. */
 async function advertisedServer(api: ApiServer): Promise<string> {
   const {
@@ -96,11 +125,11 @@ async function advertisedServer(api: ApiServer): Promise<string> {
 }
 
 /** Waits for the account of a tenant that was just created, and returns the cluster's CA. */
-async function awaitNamespace(api: ApiServer, namespace: string): Promise<string> {
+async function awaitNamespace(api: ApiServer, namespace: string, name: string): Promise<string> {
   const deadline = systemClock.now() + NAMESPACE_WAIT_MS
 
   while (systemClock.now() < deadline) {
-    const account = await api.get(ACCOUNTS, `${namespace}/${namespace}`)
+    const account = await api.get(ACCOUNTS, `${namespace}/${name}`)
     const ca = await api.get<RootCa>(CONFIG_MAPS, `${namespace}/kube-root-ca.crt`)
     if (account && ca) return ca.data['ca.crt']
 

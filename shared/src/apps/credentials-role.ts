@@ -5,6 +5,9 @@
 const RBAC = 'rbac.authorization.k8s.io'
 const LEVELS = ['use', 'admin', 'super-admin']
 
+/** The account in each tenant's namespace that has the level `admin`. */
+export const TENANT_ADMIN_ACCOUNT = 'keelson-admin'
+
 /** A Role and its binding, by object ID. `tenants` are the app's tenant and its ancestors. */
 export function credentialsRole(
   name: string,
@@ -24,6 +27,7 @@ export function credentialsRole(
 
   const subjects = tenants.flatMap((tenant) => [
     { kind: 'ServiceAccount', name: tenant, namespace: tenant },
+    { kind: 'ServiceAccount', name: TENANT_ADMIN_ACCOUNT, namespace: tenant },
     ...LEVELS.map((level) => ({ apiGroup: RBAC, kind: 'Group', name: `${tenant}-${level}` })),
   ])
 

@@ -19,7 +19,8 @@ export const kubeconfig: Verb = defineVerb({
   summary: "print a kubeconfig for a tenant's Kubernetes namespace",
   description:
     "The file contains a token of the tenant's service account, which manages the apps of the " +
-    'tenant and its descendants. Only cluster administrators can issue one.',
+    "tenant and its descendants. A tenant's admin gets one that cannot create tenants or shared " +
+    'services, for at most a day.',
   args: { name: argument('name of the tenant', 'tenant') },
   flags: {
     validFor: durationMs('lifetime of the token, at least 10m (default: 24h)'),

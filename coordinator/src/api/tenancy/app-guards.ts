@@ -30,3 +30,9 @@ export const guardAppWrite: RequestGuard<Named> = (request, reach) => {
     `namespace: a token of tenant "${reach.tenant}" can manage apps only for that tenant and its descendants`,
   )
 }
+
+/** A tenant's admin gets kubeconfigs for that tenant and its descendants. */
+export const guardKubeconfig: RequestGuard<{ readonly tenant: string }> = (request, reach) => {
+  requireFound(isWithin(request.tenant, reach.tenant) || undefined, 'tenant', request.tenant)
+  return request
+}

@@ -135,6 +135,7 @@ const APP = { kind: see, namespace: checkedByMethod, name: see }
 const APPS: FieldRules = {
   GetAppKindRequest: { kind: see },
   GetAppRequest: APP,
+  CreateKubeconfigRequest: { tenant: checkedByMethod, apiServer: see },
   ApplyAppRequest: APP,
   DeleteAppRequest: APP,
   GetAppSecretRequest: { ...APP, secret: see },

@@ -4,7 +4,7 @@
  */
 import { ClusterStatus, type GetClusterStatusResponse } from '@keelson/shared/api'
 import type { MethodAccess } from '../../kinds/index.ts'
-import { guardAppWrite, guardExistingApp } from './app-guards.ts'
+import { guardAppWrite, guardExistingApp, guardKubeconfig } from './app-guards.ts'
 import { DECLARED_METHODS } from './declarations.ts'
 import type { RequestGuard } from './scope.ts'
 import { guardDescendantTenant, guardNewTenant, guardUsageQuery } from './tenant-guards.ts'
@@ -76,8 +76,7 @@ export const RULES: Readonly<Record<string, TenantMethodRule>> = {
   ApplyApp: held(guardAppWrite),
   DeleteApp: held(guardExistingApp),
   GetAppSecret: held(guardExistingApp),
-  // A kubeconfig has more rights than a tenant's token, and would outlive its revocation.
-  CreateKubeconfig: 'closed',
+  CreateKubeconfig: held(guardKubeconfig),
   ListBundleComponents: 'closed',
   AnswerQuestions: 'closed',
   ReportApp: 'closed',

@@ -1,4 +1,5 @@
 /** Builds the RBAC objects and network policies in a tenant's namespace. */
+import { TENANT_ADMIN_ACCOUNT } from '@keelson/shared/apps'
 import { NAMESPACES, type ObjectKind } from '../../api-server/index.ts'
 import { appKind } from '../apps-group/index.ts'
 import type { InstallManifest } from '../installed/index.ts'
@@ -50,6 +51,7 @@ export function tenantNamespaceObjects(
     binding(seat),
     { kind: ACCOUNTS, object: { metadata: { name: namespace, namespace } } },
     ...ACCESS_LEVELS.map((level) => binding(seat, level)),
+    { kind: ACCOUNTS, object: { metadata: { name: TENANT_ADMIN_ACCOUNT, namespace } } },
     ...modulesOf(seat),
   ]
 
@@ -99,19 +101,21 @@ function subjectsOf(tenant: ResolvedTenant, level?: AccessLevel): readonly objec
   const activeCount = suspendedFrom ? line.indexOf(suspendedFrom) : line.length
 
   // An admission policy would not do: consoles and `virtctl start` never pass through admission.
-  const active = line.slice(0, activeCount).map((one) => subjectOf(one, level))
+  const active = line.slice(0, activeCount).flatMap((one) => membersOf(one, level))
   if (level !== 'view') return active
 
   const demoted = line
     .slice(activeCount)
-    .flatMap((one) => [undefined, ...ACCESS_LEVELS].map((former) => subjectOf(one, former)))
+    .flatMap((one) => [undefined, ...ACCESS_LEVELS].flatMap((former) => membersOf(one, former)))
 
   return [...active, ...demoted]
 }
 
-/** The tenant's group for a level, or its service account. */
-function subjectOf(namespace: string, level?: AccessLevel): object {
-  return level === undefined
-    ? { kind: 'ServiceAccount', name: namespace, namespace }
-    : { apiGroup: RBAC, kind: 'Group', name: `${namespace}-${level}` }
+/** Who has a level in a tenant, or without one the tenant's own account. */
+function membersOf(namespace: string, level?: AccessLevel): readonly object[] {
+  if (level === undefined) return [{ kind: 'ServiceAccount', name: namespace, namespace }]
+
+  const group = { apiGroup: RBAC, kind: 'Group', name: `${namespace}-${level}` }
+  const account = { kind: 'ServiceAccount', name: TENANT_ADMIN_ACCOUNT, namespace }
+  return level === 'admin' ? [group, account] : [group]
 }

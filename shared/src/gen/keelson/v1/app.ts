@@ -2982,8 +2982,9 @@ export const AppServiceService = {
     responseDeserialize: (value: Buffer): GetAppSecretResponse => GetAppSecretResponse.decode(value),
   },
   /**
-   * Issues a kubeconfig for a tenant's service account. Only for cluster-wide admins. NOT_FOUND for
-   * an unknown tenant, FAILED_PRECONDITION if it has no namespace or the API server no known address.
+   * Issues a kubeconfig for a tenant's service account, or with a tenant's token for an account with
+   * the level `admin` and for at most a day. NOT_FOUND for an unknown tenant, FAILED_PRECONDITION if
+   * it has no namespace or the API server no known address.
    */
   createKubeconfig: {
     path: "/keelson.v1.AppService/CreateKubeconfig" as const,
@@ -3029,8 +3030,9 @@ export interface AppServiceServer extends UntypedServiceImplementation {
   /** Returns the contents of an app's Secret and records the access as an event. */
   getAppSecret: handleUnaryCall<GetAppSecretRequest, GetAppSecretResponse>;
   /**
-   * Issues a kubeconfig for a tenant's service account. Only for cluster-wide admins. NOT_FOUND for
-   * an unknown tenant, FAILED_PRECONDITION if it has no namespace or the API server no known address.
+   * Issues a kubeconfig for a tenant's service account, or with a tenant's token for an account with
+   * the level `admin` and for at most a day. NOT_FOUND for an unknown tenant, FAILED_PRECONDITION if
+   * it has no namespace or the API server no known address.
    */
   createKubeconfig: handleUnaryCall<CreateKubeconfigRequest, CreateKubeconfigResponse>;
   /** Lists the components of bundles; those that fail come first. */
@@ -3154,8 +3156,9 @@ export interface AppServiceClient extends Client {
     callback: (error: ServiceError | null, response: GetAppSecretResponse) => void,
   ): ClientUnaryCall;
   /**
-   * Issues a kubeconfig for a tenant's service account. Only for cluster-wide admins. NOT_FOUND for
-   * an unknown tenant, FAILED_PRECONDITION if it has no namespace or the API server no known address.
+   * Issues a kubeconfig for a tenant's service account, or with a tenant's token for an account with
+   * the level `admin` and for at most a day. NOT_FOUND for an unknown tenant, FAILED_PRECONDITION if
+   * it has no namespace or the API server no known address.
    */
   createKubeconfig(
     request: CreateKubeconfigRequest,
