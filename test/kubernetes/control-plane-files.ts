@@ -32,6 +32,7 @@ export async function writeControlPlaneFiles(
   })
 
   await write('ca.crt', pair.certificatePem)
+  await write('clients.crt', pair.certificatePem)
   await write('server.crt', certificate.certificatePem)
   await write('server.key', certificate.privateKeyPem)
 

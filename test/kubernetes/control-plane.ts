@@ -187,6 +187,9 @@ function flagsOf(directory: string, etcdPort: number, port: number) {
       path('server.crt'),
       '--tls-private-key-file',
       path('server.key'),
+      // The server reloads it when a test writes its own CA there.
+      '--client-ca-file',
+      path('clients.crt'),
       '--token-auth-file',
       path('tokens.csv'),
       '--authorization-mode',

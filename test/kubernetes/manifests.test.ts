@@ -1,14 +1,19 @@
 /** The manifests before a real API server with nodes of kwok, and beside each other. */
-import { readFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { execFileSync } from 'node:child_process'
+import { X509Certificate } from 'node:crypto'
+import { copyFileSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { parseInvocation as parseAgent } from '@keelson/agent/config'
 import { parseInvocation as parseCoordinator } from '@keelson/coordinator/config'
 import { parseInvocation as parseKubernetes } from '@keelson/kubernetes/config'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { parseAllDocuments } from 'yaml'
+import { parse, parseAllDocuments } from 'yaml'
+import { kubeadmFiles, LOCAL_ENDPOINT } from '../../cli/src/servers/platform/kubeadm-config.ts'
+import { connectToApiServer } from '../../kubernetes/src/api-server/index.ts'
 import { type ControlPlane, startControlPlane } from './control-plane.ts'
 import { applySnapshotKinds } from './driver.ts'
+import { kubernetesProgram } from './programs.ts'
 
 const ROOT = fileURLToPath(new URL('../../deploy/kubernetes', import.meta.url))
 
@@ -97,6 +102,49 @@ describe('a cluster of three nodes', () => {
     expect(await Promise.all(accounts.map(canDo))).toEqual(expected)
   })
 
+  it("gives the layer's rights to the certificate that a server issues for it", async () => {
+    const { directory, server } = kubernetes
+    const path = (name: string) => join(directory, name)
+    const kubeadm = await kubernetesProgram('kubeadm')
+    const env = { PATH: `${dirname(kubeadm)}:/usr/bin:/bin` }
+
+    const node = { name: 'node-1', address: '192.0.2.1' }
+    const plan = { podSubnet: '10.244.0.0/16', serviceSubnet: '10.96.0.0/16', version: 'v1.34.3' }
+    const { content } = kubeadmFiles(plan as never, node).at(-1)!
+    const place = `"certificatesDir": "${path('pki')}", "encryptionAlgorithm"`
+    writeFileSync(path('cluster.yaml'), String(content).replace('"encryptionAlgorithm"', place))
+    execFileSync(kubeadm, ['init', 'phase', 'certs', 'ca', '--config', path('cluster.yaml')])
+    copyFileSync(path('pki/ca.crt'), path('clients.crt'))
+
+    mkdirSync(path('layer'))
+    writeFileSync(path('layer/token'), '')
+    copyFileSync(join(ROOT, '../systemd/kubernetes/issue-layer-kubeconfig'), path('issue'))
+    execFileSync('/bin/sh', ['-e', path('issue')], { env })
+
+    const config = parse(readFileSync(path('layer/kubeconfig'), 'utf8'))
+    const { validToDate } = new X509Certificate(
+      atob(config.users[0].user['client-certificate-data']),
+    )
+
+    expect((validToDate.getTime() - Date.now()) / 86_400_000).toBeCloseTo(75, 0)
+    expect(config.clusters[0].cluster.server).toBe(`https://${LOCAL_ENDPOINT}`)
+    expect(statSync(path('layer/kubeconfig')).mode & 0o777).toBe(0o640)
+
+    config.clusters[0].cluster = { server, 'certificate-authority': path('ca.crt') }
+    writeFileSync(path('layer/local'), JSON.stringify(config))
+    const { ask } = await connectToApiServer(path('layer/local'))
+
+    // The API server takes a moment to load the CA.
+    await expect
+      .poll(() => ask({ path: '/api/v1/persistentvolumes' }).catch(String), { interval: 500 })
+      .toMatchObject({ kind: 'PersistentVolumeList' })
+
+    const token = '/api/v1/namespaces/keelson-csi/serviceaccounts/keelson-kubernetes/token'
+    await expect(ask({ method: 'POST', path: token, body: { spec: {} } })).rejects.toMatchObject({
+      code: 'PERMISSION_DENIED',
+    })
+  })
+
   it("gives the layer's token to no sidecar", async () => {
     const path = '/api/v1/namespaces/keelson-csi/pods'
     const [{ spec }] = (await kubernetes.ask('GET', path)).body.items
@@ -137,7 +185,7 @@ describe('the manifests together', () => {
     const run = parseCoordinator(argsOf('coordinator'))
     expect(run).toMatchObject({ command: 'run', options: { listen: '0.0.0.0:7443' } })
     const servers = run.command === 'run' && run.options.servers
-    for (const [name, parse] of [
+    for (const [name, parseFlags] of [
       ['agent', parseAgent],
       ['keelson', parseKubernetes],
     ] as const) {
@@ -147,7 +195,10 @@ describe('the manifests together', () => {
         arg.replace('$(NAMESPACE)', 'keelson-csi').replace('$(NODE_IP)', '192.0.2.1'),
       )
 
-      expect(parse(expanded, variables)).toMatchObject({ command: 'run', options: { servers } })
+      expect(parseFlags(expanded, variables)).toMatchObject({
+        command: 'run',
+        options: { servers },
+      })
     }
   })
 

@@ -190,11 +190,14 @@ function oneServer(): void {
       a.ok('openssl s_client -connect 192.0.2.11:6443 </dev/null | openssl x509 -noout -serial')
 
     const scheduler = () => a.ok('pgrep -x kube-scheduler')
+    const layer = () => a.ok('sha256sum /etc/keelson-kubernetes/layer/kubeconfig')
+    const oldLayer = await layer()
     const [oldSerial, oldScheduler] = [await serial(), await scheduler()]
 
     await a.ok('systemctl start keelson-kubernetes-certificates')
     await expect.poll(scheduler, SLOWLY).not.toBe(oldScheduler)
     await expect.poll(serial, SLOWLY).not.toBe(oldSerial)
+    await expect.poll(layer, SLOWLY).not.toBe(oldLayer)
     await expect.poll(() => kubectl('get --raw /readyz'), SLOWLY).toBe('ok')
   })
 

@@ -14,7 +14,13 @@ import { startKubernetesEtcd } from './etcd.ts'
 import { renderFirewall } from './firewall.ts'
 import { initKubernetes, joinKubernetes, promoteNode } from './kubeadm.ts'
 import { MANAGED_NODE } from './kubeadm-config.ts'
-import { enableNodePlugin, LAYER_SERVICE, revokeLayerTokens, startLayer } from './layer.ts'
+import {
+  deleteLayerSecret,
+  enableNodePlugin,
+  LAYER_SERVICE,
+  revokeLayerTokens,
+  startLayer,
+} from './layer.ts'
 import { CONTROL_PORTS, KUBECTL } from './layout.ts'
 import { LAYER_NAMESPACE, layerObjects, podNetworkObjects } from './manifests.ts'
 import { establishedMember, isControlNode, recordedPlatform, withoutWitness } from './plan.ts'
@@ -66,6 +72,7 @@ export async function installPlatform(
   for (const server of servers) await enableNodePlugin(server)
   await applyObjects(session, first, LAYER_NAMESPACE, await layerObjects(plan))
   await onEachServer(session, members, (server, own) => startLayer(own, server))
+  await deleteLayerSecret(session, first)
 
   // Cilium is a part of the bundle.
   if (!hasRouter) await applyBundle(first)

@@ -21,7 +21,6 @@ import {
   PROGRAMS,
   STORE_CLIENT,
 } from './layout.ts'
-import { LAYER_NAMESPACE, LAYER_SECRET } from './manifests.ts'
 import type { PlatformPlan, PlatformServer } from './survey.ts'
 
 const LOG_FILE = '/var/log/keelson-kubeadm.log'
@@ -50,8 +49,8 @@ export async function initKubernetes(first: PlatformServer, plan: PlatformPlan):
 }
 
 /**
- * A backup has the former cluster's CA certificate, and a token that was signed with its key. This
- * must precede the kubelet's start, because a pod reads the CA only once. All are created again.
+ * A backup has copies of the former cluster's CA certificate, which are created again. This must
+ * precede the kubelet's start, because a pod reads the CA only once.
  */
 async function deleteFormerCredentials(server: PlatformServer): Promise<void> {
   const configMaps = await runOn(
@@ -62,7 +61,6 @@ async function deleteFormerCredentials(server: PlatformServer): Promise<void> {
   const keys = [
     ...configMaps.split('\n').filter((key) => key.endsWith('/kube-root-ca.crt')),
     '/registry/configmaps/kube-system/extension-apiserver-authentication',
-    `/registry/secrets/${LAYER_NAMESPACE}/${LAYER_SECRET}`,
   ]
 
   for (const key of keys) await runOn(server, `${STORE_CLIENT} del ${quoteShellWord(key)}`)

@@ -2,9 +2,8 @@
 import { ClusterServiceService, Role } from '@keelson/shared/api'
 import type { Session } from '../../verb/index.ts'
 import { readSystemdFile, runOn, waitFor, writeFiles } from '../host/index.ts'
-import { LOCAL_ENDPOINT } from './kubeadm-config.ts'
 import { AGENT_CSI_DROP_IN, CONFIG, KUBECTL } from './layout.ts'
-import { LAYER_NAMESPACE, LAYER_SECRET } from './manifests.ts'
+import { LAYER_NAMESPACE } from './manifests.ts'
 import type { PlatformServer } from './survey.ts'
 
 /** The layer's systemd unit and system user. */
@@ -43,33 +42,7 @@ async function issueLayerToken(session: Session, node: string): Promise<string> 
   return (await client.call(ClusterServiceService.createUserToken, request)).token
 }
 
-/** Undefined until Kubernetes has filled the Secret. */
-async function readLayerKubeconfig(server: PlatformServer): Promise<string | undefined> {
-  const { data } = JSON.parse(
-    await runOn(server, `${KUBECTL} -n ${LAYER_NAMESPACE} get secret ${LAYER_SECRET} -o json`),
-  )
-  if (!data?.token) return undefined
-
-  const name = 'local'
-  return JSON.stringify({
-    apiVersion: 'v1',
-    kind: 'Config',
-    clusters: [
-      {
-        name,
-        cluster: {
-          server: `https://${LOCAL_ENDPOINT}`,
-          'certificate-authority-data': data['ca.crt'],
-        },
-      },
-    ],
-    users: [{ name, user: { token: atob(data.token) } }],
-    contexts: [{ name, context: { cluster: name, user: name } }],
-    'current-context': name,
-  })
-}
-
-/** Gives a control plane node's layer its credentials for both clusters, and starts it. */
+/** Gives a control plane node's layer its token for Keelson, and starts it. */
 export async function startLayer(session: Session, server: PlatformServer): Promise<void> {
   const stored = await runOn(
     server,
@@ -79,9 +52,6 @@ export async function startLayer(session: Session, server: PlatformServer): Prom
   )
 
   const files = {
-    [`${CONFIG}/layer/kubeconfig`]: await waitFor(session, "the layer's service account", () =>
-      readLayerKubeconfig(server),
-    ),
     [`${CONFIG}/layer/ca.pem`]: (await session.target()).authorityPem,
     [TOKEN_FILE]: stored || (await issueLayerToken(session, server.name)),
   }
@@ -98,8 +68,15 @@ export async function startLayer(session: Session, server: PlatformServer): Prom
   await runOn(
     server,
     `systemctl enable -q --now ${LAYER_SERVICE} keelson-kubernetes-certificates.timer
-    systemctl enable -q keelson-kubernetes-backup`,
+    systemctl enable -q keelson-kubernetes-backup
+    grep -q client-certificate-data ${CONFIG}/layer/kubeconfig || systemctl restart ${LAYER_SERVICE}`,
   )
+}
+
+/** Revokes the token that never expired, which 0.5.0 gave the layers, and its backups have. */
+export async function deleteLayerSecret(session: Session, server: PlatformServer): Promise<void> {
+  const command = `${KUBECTL} -n ${LAYER_NAMESPACE} delete secret keelson-kubernetes-token --ignore-not-found`
+  await waitFor(session, 'the API server', () => runOn(server, command))
 }
 
 /** Restarts the agent unless it serves the plugin already. Its VMs and volumes keep running. */

@@ -6,13 +6,10 @@ import type { PlatformPlan } from './survey.ts'
 
 /** The namespace of the layer's account and of the CSI sidecars. */
 export const LAYER_NAMESPACE = 'keelson-csi'
-/** The Secret with the token of that account. */
-export const LAYER_SECRET = 'keelson-kubernetes-token'
 
 const CSI = new URL('../../../../deploy/kubernetes/csi/', import.meta.url)
 const AGENT = new URL('../../../../deploy/kubernetes/agent/daemonset.yaml', import.meta.url)
 const KUBE_ROUTER = new URL('../../../../deploy/platform/kube-router.yaml', import.meta.url)
-const ACCOUNT = 'keelson-kubernetes'
 const SIDECAR_ACCOUNT = 'keelson-csi-sidecars'
 
 interface Container {
@@ -68,15 +65,6 @@ export async function layerObjects({
   return [
     { apiVersion: 'v1', kind: 'Namespace', metadata: { name: LAYER_NAMESPACE, labels } },
     ...roles.flat(),
-    {
-      apiVersion: 'v1',
-      kind: 'Secret',
-      type: 'kubernetes.io/service-account-token',
-      metadata: {
-        name: LAYER_SECRET,
-        annotations: { 'kubernetes.io/service-account.name': ACCOUNT },
-      },
-    },
     {
       apiVersion: 'v1',
       kind: 'ConfigMap',

@@ -161,7 +161,13 @@ async function writeSettings(
     files[cniFile] = JSON.stringify(POD_NETWORK)
   }
 
-  for (const script of ['etcdctl', 'keep-firewall', 'run-layer', 'stop-pods']) {
+  for (const script of [
+    'etcdctl',
+    'issue-layer-kubeconfig',
+    'keep-firewall',
+    'run-layer',
+    'stop-pods',
+  ]) {
     const content = await readSystemdFile(`kubernetes/${script}`)
     await writeFiles(server, [{ path: `${CONFIG}/${script}`, content, mode: '755' }])
   }
