@@ -64,6 +64,8 @@ export interface AgentDeps extends StepTools {
   readonly deviceDirectory?: string
   /** Measures the file system of the data directory. Absent on simulated nodes. */
   readonly diskSpace?: () => Promise<DiskSpace>
+  /** Absent unless systemd runs the agent. */
+  readonly readFailedJobs?: (() => Promise<readonly string[]>) | undefined
   /** Absent where pools cannot be encrypted. */
   readonly poolKeys?: PoolKeys
   /** VM consoles; absent if the node has none. */
@@ -102,6 +104,7 @@ export interface Agent {
 /** How often a heartbeat includes metrics. */
 const METRICS_MS = 15_000
 const DISK_SPACE_MS = 5_000
+const FAILED_JOBS_MS = 60_000
 
 /** Starts an agent, which manages its node immediately and connects as soon as it can. */
 export function createAgent(deps: AgentDeps): Agent {
@@ -173,6 +176,21 @@ export function createAgent(deps: AgentDeps): Agent {
     })
 
   const foreignDataQueue = createKeyedQueue(1)
+  const { readFailedJobs } = deps
+  let failedJobs: readonly string[] = []
+  const jobWatch =
+    readFailedJobs &&
+    startReconcileLoop({
+      name: 'failed-jobs',
+      clock: steady,
+      rng,
+      periodMs: FAILED_JOBS_MS,
+      async pass() {
+        failedJobs = await readFailedJobs()
+      },
+      onError: (err) => log.warn({ err }, 'cannot list failed jobs'),
+    })
+
   const content: SessionContent = {
     hello() {
       const { clusterId = '', generation = 0, position } = ledger.current() ?? {}
@@ -201,6 +219,7 @@ export function createAgent(deps: AgentDeps): Agent {
       reconciler.trigger()
     },
     sections: () => inventory.current()?.sections ?? [],
+    failedJobs: () => failedJobs,
     freshMetrics() {
       if (readAt !== undefined && steady.now() - readAt < METRICS_MS) return undefined
 
@@ -282,7 +301,13 @@ export function createAgent(deps: AgentDeps): Agent {
     ended: started.ended,
     async stop() {
       started.stop()
-      await Promise.all([reconciler.stop(), inventory.stop(), diskWatch?.stop(), linking])
+      await Promise.all([
+        reconciler.stop(),
+        inventory.stop(),
+        diskWatch?.stop(),
+        jobWatch?.stop(),
+        linking,
+      ])
     },
   }
 }

@@ -62,9 +62,10 @@ import {
 } from '../vms/index.ts'
 import { openVirsh } from '../vms/libvirt/index.ts'
 import { createSshDialer, sshDialerDepsOf, withPodNetwork, withSshRelay } from '../vms/ssh/index.ts'
-import { LEASE_FILE, startWatchdogService } from '../vms/watchdog/index.ts'
+import { isSystemdService, LEASE_FILE, startWatchdogService } from '../vms/watchdog/index.ts'
 import { createCrashingRunner } from './crashing-runner.ts'
 import { type Agent, createAgent } from './create-agent.ts'
+import { readFailedJobs } from './failed-jobs.ts'
 import { findSourceAddress, openNodeReplication } from './host-replication.ts'
 import { createLoggedRunner } from './logged-runner.ts'
 import { AGENT_VERSION, readNodeFacts } from './node-facts.ts'
@@ -223,6 +224,7 @@ async function assemble(options: RunOptions, deps: NodeAgentDeps): Promise<Agent
     deviceDirectory,
     findHolders,
     diskSpace: () => readDiskSpace(dataDirectory),
+    readFailedJobs: isSystemdService() ? () => readFailedJobs(runner) : undefined,
     poolKeys,
     consoles: {
       ...withSshRelay(openConsoles(options.vmsDirectory), dialSsh, (err) =>

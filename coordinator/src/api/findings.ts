@@ -26,6 +26,7 @@ export function collectFindings(
     missingCoordinators: missing,
     storeDisk: freeBytes === undefined ? undefined : { path, freeBytes },
     clockAheadMs: (node) => dispatcher.presence(node)?.clockAheadMs,
+    failedJobs: (node) => dispatcher.presence(node)?.failedJobs,
     separateClusters: store.separateClusters,
     syncFaults: dispatcher.faults(),
     controllers: controllers.status(),

@@ -42,6 +42,8 @@ export interface NodePresence {
   readonly readings: HardwareReadings | undefined
   /** How far its clock was ahead at the last heartbeat, while it is connected. */
   readonly clockAheadMs?: number | undefined
+  /** The failed units of its timers, while it is connected. */
+  readonly failedJobs?: readonly string[] | undefined
 }
 
 /** The context needed to present records in the API. */

@@ -201,6 +201,17 @@ function oneServer(): void {
     await expect.poll(() => kubectl('get --raw /readyz'), SLOWLY).toBe('ok')
   })
 
+  it('reports a failed snapshot of Kubernetes until the next one succeeds', async () => {
+    const a = site.server('a')
+    const backups = '/var/backups/keelson-kubernetes'
+    await a.ok(`mkdir -p ${backups}; mount -t tmpfs -o ro none ${backups}
+      ! systemctl start keelson-kubernetes-backup`)
+
+    await expect.poll(status, SLOWLY).toContain('keelson-kubernetes-backup.service')
+    await a.ok(`umount ${backups}; systemctl start keelson-kubernetes-backup`)
+    await expect.poll(status, SLOWLY).not.toContain('keelson-kubernetes-backup.service')
+  })
+
   it('stopping Kubernetes unmounts pod volumes and is reported in the cluster status, while the VM keeps running', async () => {
     const a = site.server('a')
     await a.ok('systemctl start keelson-state-backup keelson-kubernetes-backup')

@@ -46,6 +46,8 @@ export interface SessionContent {
   store(desired: DesiredState): Promise<void>
   /** Hardware sections as last read; empty before the first reading. */
   sections(): readonly HardwareSection[]
+  /** The systemd units of Keelson's timers whose last run has failed. */
+  failedJobs?(): readonly string[]
   /** Metrics sampled since the last call, if any. */
   freshMetrics(): HardwareReadings | undefined
   /**

@@ -34,10 +34,11 @@ export function createOutbox(content: SessionContent, welcome: Welcome): Outbox 
     if (!beatDue && ledgerGeneration <= sentGeneration) return []
 
     const readings = beatDue ? content.freshMetrics() : undefined
-    const time = beatDue && { sentAt: now }
+    const failedJobs = content.failedJobs?.() ?? []
+    const periodic = beatDue && { sentAt: now, ...(failedJobs.length > 0 && { failedJobs }) }
     beatDue = false
     sentGeneration = ledgerGeneration
-    return [{ type: 'heartbeat', ledgerGeneration, ...time, ...(readings && { readings }) }]
+    return [{ type: 'heartbeat', ledgerGeneration, ...periodic, ...(readings && { readings }) }]
   }
 
   function inventory(): AgentMessage[] {

@@ -43,6 +43,11 @@ export interface WatchdogService {
   release(): void
 }
 
+/** Whether systemd has started this very process. */
+export function isSystemdService(): boolean {
+  return process.env.SYSTEMD_EXEC_PID === String(process.pid)
+}
+
 /**
  * Starts the VM watchdog as a transient systemd service. If the service already exists, it is
  * restarted once a coordinator is connected. Returns undefined if the agent is not a systemd
@@ -53,8 +58,7 @@ export async function startWatchdogService(
   isConnected: () => boolean,
   { clock, log, runner }: SystemdDeps,
 ): Promise<WatchdogService | undefined> {
-  const isAgentSystemdService = process.env.SYSTEMD_EXEC_PID === String(process.pid)
-  if (!isAgentSystemdService) return undefined
+  if (!isSystemdService()) return undefined
 
   let timer: Timer | undefined
 

@@ -225,7 +225,11 @@ function noteHeartbeat(
     log.add(session.link.node, session.lastSeenAt, heartbeat.readings)
   }
 
-  if (heartbeat.sentAt !== undefined) session.clockAheadMs = heartbeat.sentAt - session.lastSeenAt
+  if (heartbeat.sentAt !== undefined) {
+    session.clockAheadMs = heartbeat.sentAt - session.lastSeenAt
+    session.failedJobs = heartbeat.failedJobs
+  }
+
   if (session.lastSeenAt - session.sentAt >= REMEMBERED_MS) session.sent = undefined
 
   session.ledgerGeneration = heartbeat.ledgerGeneration
@@ -249,7 +253,8 @@ function presenceOf(
   const appliedGeneration = session?.appliedGeneration ?? 0
   const { cutOffAt, readings } = session ?? {}
   const clockAheadMs = connected ? session.clockAheadMs : undefined
-  return { connected, lastSeenAt, appliedGeneration, readings, cutOffAt, clockAheadMs }
+  const failedJobs = connected ? session.failedJobs : undefined
+  return { connected, lastSeenAt, appliedGeneration, readings, cutOffAt, clockAheadMs, failedJobs }
 }
 
 function endAll(

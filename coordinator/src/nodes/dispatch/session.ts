@@ -57,6 +57,8 @@ export interface Session {
   readings: HardwareReadings | undefined
   /** How far the node's clock was ahead at its last periodic heartbeat. */
   clockAheadMs?: number
+  /** The failed units of its timers, as of that heartbeat. */
+  failedJobs?: readonly string[] | undefined
   readonly tellsHolders: boolean
   readonly opensConsoles: boolean
   readonly opensDisplays: boolean

@@ -29,6 +29,8 @@ export interface ControlPlaneStatus {
   readonly storeDisk?: { readonly path: string; readonly freeBytes: number } | undefined
   /** How far a connected node's clock is ahead of this coordinator's. */
   readonly clockAheadMs?: (node: string) => number | undefined
+  /** The systemd units of a connected node's timers whose last run has failed. */
+  readonly failedJobs?: (node: string) => readonly string[] | undefined
   /** Set if the store's endpoints belong to more than one etcd cluster. */
   readonly separateClusters?: string | undefined
   readonly missingCoordinators?: readonly {

@@ -179,3 +179,12 @@ it('reports full networks, and nodes that cannot set up their networks', () => {
     { summary: 'Network lan is running out of addresses', effect: '1 of 1 in 10.1.0.0/30' },
   ])
 })
+
+it('names the failed jobs of a server, with the commands that show and repeat them', () => {
+  const { state } = createPopulatedWorld()
+  const failedJobs = (node: string) => (node === 'n1' ? ['keelson-state-backup.service'] : [])
+
+  const [finding, ...others] = findingsOf(state, { ...well, failedJobs })
+  expect([finding?.reason, others]).toEqual(['ServerJobFailed', []])
+  expect(JSON.stringify(finding)).toContain('systemctl start keelson-state-backup.service')
+})

@@ -13,7 +13,7 @@ import { type ControlPlaneStatus, clusterFindings } from './cluster.ts'
 import { convergenceFindings } from './convergence.ts'
 import { drbdVersionFinding } from './drbd-versions.ts'
 import { holdFindings } from './hold.ts'
-import { clockFinding, storeDiskFindings } from './hosts.ts'
+import { clockFinding, failedJobFinding, storeDiskFindings } from './hosts.ts'
 import { sharedImageFinding } from './images.ts'
 import { invalidRecords } from './invalid-records.ts'
 import { kubernetesFindings } from './kubernetes.ts'
@@ -64,6 +64,7 @@ export function findingsOf(state: StateView, around: ControlPlaneStatus): readon
     ...diverged,
     ...nodeFindings(state),
     clockFinding(state, around),
+    failedJobFinding(state, around),
     ...soleCopyFindings(state, around.now),
     ...localAccessFindings(state),
     ...storageFindings(state),

@@ -1,4 +1,4 @@
-/** Reports full system disks and wrong clocks, of nodes and of the control plane's servers. */
+/** Reports full system disks, wrong clocks and failed timers of the cluster's servers. */
 import {
   formatDuration,
   formatSize,
@@ -121,6 +121,30 @@ export function clockFinding(
     many: "The clocks of {} nodes differ from the coordinator's",
     command: 'keelson node hardware show {} --section os',
     commandOfMany: 'keelson node list',
+    cases,
+  }
+}
+
+/** Servers on which an hourly backup or a renewal of certificates has failed. */
+export function failedJobFinding(
+  state: StateView,
+  { failedJobs }: ControlPlaneStatus,
+): FindingGroup {
+  const cases = state.nodes.sortedIds().flatMap((node) => {
+    const units = failedJobs?.(node) ?? []
+    if (units.length === 0) return []
+
+    const names = units.join(' ')
+    const message = `on ${node}, "systemctl status ${names}" shows the cause, and "systemctl start ${names}" tries again`
+    return [{ subject: `node/${node}`, message }]
+  })
+
+  return {
+    reason: 'ServerJobFailed',
+    urgency: 'Soon',
+    one: 'A local backup or certificate renewal has failed on {}',
+    many: 'Local backups or certificate renewals have failed on {} nodes',
+    command: 'keelson cluster status -o wide',
     cases,
   }
 }

@@ -173,6 +173,7 @@ export const heartbeatCodec = to.record<pb.Heartbeat, model.Heartbeat>({
   readings: to.optional(hardwareReadingsCodec),
   ledgerGeneration: to.int64,
   sentAt: to.optional(to.time),
+  failedJobs: to.unlessEmpty(to.texts),
 })
 
 export const encryptedPoolCodec = to.record<pb.EncryptedPool, model.EncryptedPool>({

@@ -306,6 +306,8 @@ export interface Heartbeat {
   readonly ledgerGeneration: number
   /** By the node's clock. Set in periodic heartbeats. */
   readonly sentAt?: number
+  /** The systemd units of Keelson's timers whose last run has failed. Set in periodic heartbeats. */
+  readonly failedJobs?: readonly string[]
 }
 
 /** Location and settings of an encrypted pool. */
