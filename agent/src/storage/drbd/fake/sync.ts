@@ -288,11 +288,23 @@ function updateThirdReplicaBitmaps(
       addDirtyBlocks(bitmap, copied)
     }
 
-    addDirtyBlocks(bitmap, from.dirt.get(node))
-
-    // The target now also lacks the writes that the source has missed.
-    if (third) addDirtyBlocks(bitmap, attachedMetadataOf(third)?.dirt.get(nodeOf(source)))
+    // The target also lacks the writes that the source has missed.
+    addDirtyBlocks(bitmap, third ? differencesOf(group, source, third) : from.dirt.get(node))
   }
+}
+
+/** The blocks that either has marked for the other, except for frozen writes that both have. */
+function differencesOf(group: ReplicaGroup, a: Member, b: Member): DirtyBlocks {
+  const bitmap: DirtyBlocks = { wholeBytes: 0, blocks: new Set() }
+  addDirtyBlocks(bitmap, attachedMetadataOf(a)?.dirt.get(nodeOf(b)))
+  addDirtyBlocks(bitmap, attachedMetadataOf(b)?.dirt.get(nodeOf(a)))
+
+  for (const { applied, offset, primary } of group.writes) {
+    const isCutOff = connectedTo(group, primary).length === 0
+    if (isCutOff && applied.has(a) && applied.has(b)) bitmap.blocks.delete(offset)
+  }
+
+  return bitmap
 }
 
 /**
