@@ -727,7 +727,7 @@ backups:
 data:
   claim: ${existing.?status.?currentPrimary.orValue("")}
   # A restored app starts from this data, whatever the original started from or was to become.
-  spec: { bootstrap: {}, version: 'v${stored}' }
+  spec: { bootstrap: {}, version: "v${stored}" }
 
 # CloudNativePG adopts a claim that has no owner, and starts its first server on it.
 restoredClaim:

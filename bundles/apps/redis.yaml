@@ -89,7 +89,7 @@ objects:
         image: docker.io/library/redis:${releases[spec.version]}-alpine
         resources: ${sizing({}, "t1.nano")}
       redis:
-        replicas: '${isSeeding ? 1 : spec.replicas}'
+        replicas: "${isSeeding ? 1 : spec.replicas}"
         image: docker.io/library/redis:${releases[spec.version]}-alpine
         resources: ${sizes}
         exporter: { enabled: true }

@@ -194,7 +194,11 @@ objects:
       metadata: { name: "${name}-vms", labels: { keelson.io/vm-access: "true" } }
       spec:
         selector: ${labels}
-        ports: [{ name: http, port: 80, targetPort: http }, { name: https, port: 443, targetPort: https }]
+        ports:
+          [
+            { name: http, port: 80, targetPort: http },
+            { name: https, port: 443, targetPort: https },
+          ]
 
 ready: live.balancers.status.readyReplicas == spec.replicas
 progress: >-

@@ -62,6 +62,7 @@ const NOT_CREATED: Partial<Record<RecordKind, string>> = {
   formerName: 'written by the deletion',
   hardwareProfile: 'names no object',
   idempotencyKey: BY_UID,
+  managedApp: 'reported by the Kubernetes layer, which replaces it when the UID changes',
   networkSecret: 'names no object',
   notificationQueue: 'history, which only administrators receive',
   notificationSecret: 'names no object',

@@ -107,6 +107,7 @@ const COORDINATOR: Readonly<Record<string, readonly string[]>> = {
 const AGENT_LAYERS: readonly string[] = [
   'config',
   'processes',
+  'nftables',
   'ledger',
   'reconcile',
   'connection',

@@ -7,7 +7,7 @@ import { isIPv6 } from 'node:net'
 import type { CommandRunner } from '@keelson/shared/exec'
 import { contains, parseIpAddress, parseSubnetOf } from '@keelson/shared/ip'
 import { type BgpSpec, SPEAKER_LINK_PREFIX } from '@keelson/shared/node-items'
-import { createTableKeeper } from '../nftables/index.ts'
+import { createTableKeeper } from '../../nftables/index.ts'
 import { renderFilter } from './filter.ts'
 
 /** The node's side of its BGP sessions, apart from BIRD. */

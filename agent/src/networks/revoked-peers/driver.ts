@@ -6,9 +6,9 @@ import { decodeItem } from '@keelson/shared/node-items'
 import { createKeyedQueue } from '@keelson/shared/runtime'
 import { PEER_PORT } from '../../connection/peers/index.ts'
 import { type Ledger, mergeNextDesiredState } from '../../ledger/index.ts'
+import { createTableKeeper } from '../../nftables/index.ts'
 import type { BatchDriver } from '../../reconcile/index.ts'
 import { TRANSFER_PORT } from '../../storage/transfer/index.ts'
-import { createTableKeeper } from '../nftables/index.ts'
 import { GENEVE_PORT } from '../ovn/index.ts'
 
 interface RevokedPeersDeps {

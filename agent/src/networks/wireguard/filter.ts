@@ -6,7 +6,7 @@
  * needs no reply, so a tc filter drops it on the replication link as well.
  */
 import type { CommandRunner } from '@keelson/shared/exec'
-import { createTableKeeper } from '../nftables/index.ts'
+import { createTableKeeper } from '../../nftables/index.ts'
 import { GENEVE_PORT } from '../ovn/index.ts'
 import { findLink, listLinks, TIMEOUT_MS } from './ip.ts'
 import { INTERFACE, type Replica } from './routing.ts'

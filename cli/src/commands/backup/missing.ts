@@ -12,7 +12,7 @@ import type { Session } from '../../verb/index.ts'
 import { qualifiedAppName } from '../app/index.ts'
 import { keyOf, keyOfApp, planRecovery, type RecoveryOptions } from './recovery-plan.ts'
 
-/** The newest good backup of each missing VM and app, and of each missing volume that is no disk. */
+/** The newest good backup of each missing VM, app, and volume that is no disk. */
 export async function backupsOfMissing(
   session: Session,
   options: RecoveryOptions,

@@ -189,6 +189,9 @@ function replay(
   const isKnown = (field: string): boolean => {
     if (COMMENTS.has(field) || (field === 'operation' && empty[field] === '')) return true
 
+    // The operation names the restored app too.
+    if (name === 'RestoreBackup' && field === 'app') return true
+
     const isResource = RESOURCES.some(({ message }) => contractOf(message).item === field)
     return isResource && (first !== undefined || name.startsWith('Delete'))
   }

@@ -408,6 +408,7 @@ const QUESTIONS: Readonly<Record<string, About>> = {
   ApplyApp: appsOf,
   DeleteApp: appsOf,
   GetAppSecret: appsOf,
+  CreateKubeconfig: ({ tenant }) => [{ tenant }],
 }
 
 /** The text with what things are instead of their names; what a dry run makes has a fresh uid. */

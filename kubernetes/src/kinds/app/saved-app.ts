@@ -1,4 +1,4 @@
-/** What a backup keeps of an app besides its volume. It is stored data: only add optional fields. */
+/** What a backup keeps of an app besides its volume. Stored data: only add optional fields. */
 export interface SavedApp {
   readonly spec: Readonly<Record<string, unknown>>
   readonly passwords: Readonly<Record<string, string>>

@@ -113,7 +113,7 @@ export function networkPolicies({
     return { kind: NETWORK_POLICIES, object: { metadata: { name, namespace }, spec } }
   }
 
-  // `platform install` runs the layer beside the API servers, whose private addresses are not WORLD.
+  // `platform install` runs the layer beside the API servers, whose addresses may not be WORLD.
   const layers = (surroundings?.apiServers ?? []).map(({ cidr }) => ({ ipBlock: { cidr } }))
 
   return [

@@ -1,6 +1,6 @@
 /**
- * Tracks which backups belong to a deleted volume, VM or app. The target records that too, so that a
- * new cluster can tell a retired source from one that was lost with the old cluster.
+ * Tracks which backups belong to a deleted volume, VM or app. The target records that too, so that
+ * a new cluster can tell a retired source from one that was lost with the old cluster.
  */
 import type { ObjectMeta } from '@keelson/shared/model'
 import { createTally, type Draft, type StateView } from '../../../state/index.ts'

@@ -1,6 +1,6 @@
 /**
- * Describes a backed-up VM, app or volume, so that an empty cluster can recreate it. This is stored as
- * the manifest's `record`, so fields can only be added, as optional ones.
+ * Describes a backed-up VM, app or volume, so that an empty cluster can recreate it. This is
+ * stored as the manifest's `record`, so fields can only be added, as optional ones.
  */
 import type { VirtualMachine, VolumeSpec } from '@keelson/shared/model'
 import type { ReplicaChoice, StateView, VolumeRecord } from '../../../state/index.ts'

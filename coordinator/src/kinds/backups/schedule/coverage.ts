@@ -1,4 +1,4 @@
-/** Computes which VMs, apps and volumes have a backup, how old it is, and when one was last restored. */
+/** Finds which VMs, apps and volumes have a backup, its age, and when one was last restored. */
 
 import type { Backup, BackupCoverage, BackupSummary, Schedule } from '@keelson/shared/model'
 import type { StateView } from '../../../state/index.ts'

@@ -1,4 +1,4 @@
-/** Records what backups and events need of managed apps, which are themselves stored in Kubernetes. */
+/** Records what backups and events need of managed apps, which are stored in Kubernetes. */
 
 import { createDraft, type StateView } from '../../../state/index.ts'
 import type { CommandOf, Decision, Labels } from '../../common/command.ts'

@@ -270,8 +270,8 @@ function hasLeftWithVm(trial: StateView, subject: string, node: string): boolean
 
 /**
  * In the scratch state of a simulated drain, detaches a moved VM's volumes from its old node,
- * unless another VM there uses them. Returns their names. That includes a volume that is not attached
- * yet, because its replica must stay for as long as the VM does.
+ * unless another VM there uses them. Returns their names. That includes a volume that is not
+ * attached yet, because its replica must stay for as long as the VM does.
  */
 function releaseVolumesOfMovedVm(trial: ClusterState, move: Move): readonly string[] {
   const disks = trial.virtualMachines.get(moveSubjectName(move))?.status.disks ?? []

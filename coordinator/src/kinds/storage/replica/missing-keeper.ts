@@ -67,7 +67,7 @@ export function* missingKeeperWrites(
  * One that an earlier recovery still awaits keeps the doubts of that one.
  */
 export function mayHaveLaterOrders(state: StateView, node: string): boolean {
-  const record = state.nodes.get(node)
+  const record = state.table('node').get(node)
   return record?.meta.deletionRequestedAt === undefined || record.awaitsReport === true
 }
 
