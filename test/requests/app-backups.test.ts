@@ -83,6 +83,17 @@ describe('a backup of an app', () => {
     expect(inspect(answers, { depth: 20 })).not.toContain('open-sesame')
   })
 
+  it('is refused if its name is in use, unless the request repeats an idempotency key', async () => {
+    const create = (options = {}) =>
+      cluster.call('CreateBackup', { name: 'a', app: DB }, 'shop', options)
+
+    const first = (await create({ idempotencyKey: 'key' })) as { operation: string }
+    await cluster.settle()
+    expect(await create({ idempotencyKey: 'key' })).toMatchObject({ operation: first.operation })
+    await expect(create()).rejects.toMatchObject({ code: 'ALREADY_EXISTS' })
+    expect(sourcesOfBackups()).toEqual([DB])
+  })
+
   it('says so if it has only the spec', async () => {
     await cluster.run('CreateBackup', { name: 'q', app: QUEUE })
     expect(cluster.status('shop/q')).toMatchObject({ phase: 'Ready', disks: [], lacksData: true })

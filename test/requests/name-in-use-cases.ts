@@ -218,6 +218,7 @@ export const OTHER_FIELDS: Readonly<Record<string, string>> = {
     ReplicaRule.* RestoreBackupRequest.pool StaticRoute.* Toleration.* VirtualMachineInterface.*
     VirtualMachineSpec.description VirtualMachineSpec.display_name VirtualMachineSpec.smbios_uuid
     VolumeSpec.nodes VolumeSpec.pool`,
+  'needs the layer, so app-backups.test.ts repeats it': 'CreateBackupRequest.app',
   'is attached, and not copied': 'VirtualMachineDisk.volume',
   'is refused in a request': 'ImportVirtualMachine:VolumeSpec.image VolumeSpec.source_snapshot',
 }

@@ -314,5 +314,5 @@ function readTime(
     return (base && lastFullRead(state, base)) ?? 0
   })
 
-  return Math.min(stamp.now, ...times)
+  return backup.hasNoDisks ? stamp.now : Math.min(...times)
 }
