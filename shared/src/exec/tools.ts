@@ -48,7 +48,7 @@ const PACKAGES: Readonly<Record<string, readonly string[]>> = {
   restic: ['restic'],
   smartmontools: ['smartctl'],
   'swtpm-tools': ['swtpm_setup'],
-  systemd: ['systemd-notify'],
+  systemd: ['systemctl', 'systemd-notify'],
   'thin-provisioning-tools': ['thin_check', 'thin_delta', 'thin_dump', 'thin_repair'],
   udev: ['udevadm'],
   'util-linux': [

@@ -6,8 +6,10 @@ import { createHash } from 'node:crypto'
 import { once } from 'node:events'
 import { readFile, writeFile } from 'node:fs/promises'
 import { type AddressInfo, createServer } from 'node:net'
+import { basename } from 'node:path'
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest'
 import { stringify } from 'yaml'
+import { PINS } from '../../../cli/src/servers/index.ts'
 import { startEtcd } from '../../../coordinator/src/store/etcd/fixture.ts'
 import { type StartedCluster, startCluster } from '../../programs/cluster.ts'
 import { access, type Program } from '../../programs/index.ts'
@@ -20,6 +22,8 @@ import { type ScriptedSsh, startScriptedSsh } from './scripted-ssh.ts'
 import { addressOf, NODES, type RunningCluster, SERVERS, serverFor } from './situations.ts'
 
 const SNAPSHOT = Buffer.from('etcd snapshot')
+const DOWNLOADS = PINS.map(({ url }) => `downloads/${basename(url)}`)
+const CHECKSUM = createHash('sha256').update('program').digest('hex')
 
 const { true: reinstallations, false: others } = Object.groupBy(
   await examplesAt('servers'),
@@ -77,6 +81,8 @@ function localize(line: string): string {
   return line
     .replace(/^(cluster init|node add|node upgrade)/, '$& --agent program')
     .replace(/^cluster upgrade/, '$& --release program')
+    .replace(' --from /srv/downloads', '')
+    .replace(/^platform (install|upgrade)/, '$& --from downloads --checksums downloads/SHA256SUMS')
     .replace(/(?<=ssh:\/\/(?:\w+@)?)(?:n|10\.0\.0\.)(\d)\b/g, (_, n) => endpointOf(`n${n}`))
     .replace(/\b10\.0\.0\.(\d)\b/, (_, number) => addressOf(`n${number}`))
     .replace(/(?<=^platform remove --node )n4/, 'n7')
@@ -102,6 +108,8 @@ beforeAll(async () => {
         disks: 'blank',
       }),
       'hour-09.snapshot': Buffer.concat([SNAPSHOT, createHash('sha256').update(SNAPSHOT).digest()]),
+      ...Object.fromEntries(DOWNLOADS.map((path) => [path, 'program'])),
+      'downloads/SHA256SUMS': DOWNLOADS.map((path) => `${CHECKSUM}  ${path}\n`).join(''),
       'keelson.backup': '{}',
       program: 'program',
       talosconfig: stack.use(await startFakeTalos([])).talosconfig,
