@@ -27,7 +27,6 @@ const MODULES: Readonly<Record<string, string>> = {
 /** What works only as a file of its own. */
 const FILES: Readonly<Record<string, string>> = {
   'pino-pretty': 'node_modules/pino-pretty/index.js',
-  postject: 'node_modules/postject/dist/cli.js',
 }
 
 const AGENT: Readonly<Record<string, string>> = {
@@ -117,7 +116,7 @@ const withoutMakers: Plugin = {
   renderChunk(_, { modules }) {
     // Libraries have methods of the same names.
     const ours = Object.entries(modules).filter(
-      ([id]) => !relative(ROOT, id).startsWith('node_modules/'),
+      ([id]) => !relative(ROOT, id).includes('node_modules/'),
     )
     if (ours.some(([, { code }]) => /\.from(JSON|Partial)\(/.test(code ?? ''))) {
       this.error('fromJSON or fromPartial is used, and left out')
@@ -188,7 +187,7 @@ async function buildPrograms(dir: string, input: Record<string, string>): Promis
 
 async function buildCoordinator(directory: string): Promise<void> {
   await buildPrograms(directory, MODULES)
-  await buildFiles({ 'pino-pretty': FILES['pino-pretty']! }, directory, [])
+  await buildFiles(FILES, directory, [])
   writeFileSync(join(directory, 'LICENSES.txt'), `${licences()}\n`)
 }
 

@@ -6,7 +6,7 @@ import {
 } from '@keelson/coordinator/state'
 import { type MemoryDisk, readAll } from '@keelson/coordinator/store'
 import { isCode, KeelsonError } from '@keelson/shared/errors'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { checkNodeLog } from '../../coordinator/src/store/archive/node-log.ts'
 import { contentOf, type Keeper, type Rig, startRig } from './rig.ts'
@@ -63,9 +63,14 @@ const steps = fc.array(fc.record({ action: fc.constantFrom(...ACTIONS), number: 
 it('a replay equals the store at the same position, after any faults', async () => {
   let compared = 0
   await fc.assert(
-    fc.asyncProperty(fc.integer({ min: 3, max: 6 }), fc.nat(1), steps, async (...drawn) => {
-      compared += await runSteps(...drawn)
-    }),
+    fc.asyncProperty(
+      fc.integer({ min: 3, max: 6 }),
+      fc.nat(1),
+      steps,
+      async (nodes, release, script) => {
+        compared += await runSteps(nodes, release, script)
+      },
+    ),
     { numRuns: 25, endOnFailure: true },
   )
 

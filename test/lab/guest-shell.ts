@@ -36,7 +36,7 @@ export function runInGuest(
     const chunks: Buffer[] = []
     socket.setTimeout(timeoutMs + GRACE_MS, () => socket.destroy(new Error('the guest is silent')))
     socket.on('error', reject)
-    socket.on('data', (chunk) => chunks.push(chunk))
+    socket.on('data', (chunk: Buffer) => chunks.push(chunk))
     socket.on('close', () => {
       const result = parse(Buffer.concat(chunks))
       if (result) resolve(result)

@@ -71,7 +71,7 @@ export function announcement({ port, system }: Neighbour): Buffer {
 /** What a host calls the interface that an announcement came from; empty if it does not say. */
 function interfaceIn(frame: Buffer): string {
   // After the length, two addresses and the protocol.
-  for (let at = 18; at + 2 <= frame.length; ) {
+  for (let at = 18; at + 2 <= frame.length;) {
     const head = frame.readUInt16BE(at)
     const end = at + 2 + (head & 0x1ff)
     if (head >> 9 === 4) return frame.toString('utf8', at + 2, end)
@@ -130,8 +130,8 @@ export async function startSwitch(path: string): Promise<Switch> {
 
   const server = createServer((port) => {
     ports.add(port)
-    let rest = Buffer.alloc(0)
-    port.on('data', (data) => {
+    let rest: Buffer = Buffer.alloc(0)
+    port.on('data', (data: Buffer) => {
       const bytes = rest.length > 0 ? Buffer.concat([rest, data]) : data
       let at = 0
       for (;;) {

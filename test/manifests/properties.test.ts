@@ -1,5 +1,5 @@
 /** For random manifests A and B, applying A and then B equals applying B in every field B names. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { startCluster } from './cluster.ts'
 

@@ -22,7 +22,7 @@ import { type DesiredItem, NO_RULES, type RouterSpec } from '@keelson/shared/mod
 import { presentSpecs } from '@keelson/shared/node-items'
 import { seededRng } from '@keelson/shared/runtime'
 import { createFakeClock } from '@keelson/shared/testing'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 
 const HOSTS = NODES.slice(0, 3)

@@ -3,7 +3,7 @@ import { CheckSpecRequest } from '@keelson/shared/api'
 import { descriptors, typeOf } from '@keelson/shared/fields'
 import { missingLimits } from '@keelson/shared/proto-options'
 import { measureRequest } from '@keelson/shared/request-limits'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { limitsIn, METHODS, pathOf, requestOfSize, toProtobuf } from './requests.ts'
 

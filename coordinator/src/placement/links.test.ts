@@ -5,7 +5,7 @@ import type {
   NetworkLink,
   VirtualMachineInterface,
 } from '@keelson/shared/model'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import type { RecordTypes } from '../state/index.ts'
 import { walkRunOptions } from '../testing/index.ts'

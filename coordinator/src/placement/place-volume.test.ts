@@ -1,6 +1,6 @@
 import type { FailureDomainMode, Node, StoragePool } from '@keelson/shared/model'
 import { NO_RULES, RACK_LABEL, type VolumeDemand } from '@keelson/shared/model'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { createClusterState, type StateView } from '../state/index.ts'
 import { placeVolume } from './place.ts'

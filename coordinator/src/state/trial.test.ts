@@ -1,6 +1,6 @@
 import { KeelsonError } from '@keelson/shared/errors'
 import type { VirtualMachine } from '@keelson/shared/model'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import {
   actionToCommands,

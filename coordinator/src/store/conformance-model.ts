@@ -1,7 +1,7 @@
 /** Model-based tests that compare a store engine with a plain map. Part of `conformance.ts`. */
 import { deepStrictEqual, ok } from 'node:assert/strict'
 import { isDeepStrictEqual } from 'node:util'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { type Change, type Guard, type Operation, readAll, type Store } from './store.ts'
 
 /** One transaction of a run. */

@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { KeelsonError } from '@keelson/shared/errors'
 import { systemClock } from '@keelson/shared/runtime'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { restoreBackup, writeBackup } from './backup.ts'
 import { arbitraryTransactions, checkAgainstModel, type ModelFixture } from './conformance-model.ts'
@@ -352,6 +352,6 @@ function describeProperties(open: () => Promise<StoreFixture>): void {
     })
 
     // A slow engine also fails with its reason: looking for the smallest case may take for ever.
-    await fc.assert(property, { numRuns: 25, interruptAfterTimeLimit: 90_000 })
+    await fc.assert(property, { numRuns: 25, plugins: [fc.interruptAfterTimeLimit(90_000)] })
   })
 }

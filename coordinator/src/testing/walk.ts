@@ -4,7 +4,7 @@
  * `walk-commands.ts` interprets them.
  */
 import type { RunPolicy, StoragePoolKind, VirtualMachinePhase } from '@keelson/shared/model'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 
 /** Names a walk draws from: few, so that actions meet. */
 export const NODES = ['n0', 'n1', 'n2', 'n3', 'n4'] as const

@@ -35,7 +35,8 @@ export function createCrdValidator(definitions: readonly Definition[]): CrdValid
     const schema = schemas.get(`${object.apiVersion} ${object.kind}`)
     if (!schema) return []
 
-    const { errors } = new Validator(plain(schema) as Schema, '2019-09', false).validate(object)
+    const options = { defaultDraft: '2019-09', shortCircuit: false } as const
+    const { errors } = new Validator(plain(schema) as Schema, options).validate(object)
     return [...leavesOf(errors), ...strangers(object, schema, '')]
   }
 }

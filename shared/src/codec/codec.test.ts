@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import * as api from '../api/index.ts'
 import * as agent from '../gen/keelson/agent/v1/agent.ts'

@@ -9,7 +9,7 @@ import {
   ScalarType,
 } from '@bufbuild/protobuf'
 import { FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { DEFAULTS, STRING_ENUMS } from '../generator/exceptions.ts'
 import { SECTION_NAMES } from '../model/index.ts'
 

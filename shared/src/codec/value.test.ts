@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import * as api from '../api/index.ts'
 import { type FieldPath, fieldAt, pathsOf } from '../fields/index.ts'

@@ -1,6 +1,6 @@
 /**
- * HTTP requests for images, with the behaviour of `curl --fail --location`. `fetch` is not used: in
- * Node 24 it ends the process when a server hangs up on a slow reader.
+ * HTTP requests for images, with the behaviour of `curl --fail --location`. `fetch` is not used,
+ * because it takes neither proxy variables nor CAs for a single request.
  */
 import { once } from 'node:events'
 import http, { type IncomingMessage } from 'node:http'

@@ -61,5 +61,5 @@ export async function handOverConnection({ address, port }: ListenEndpoint): Pro
     }
   }
 
-  process.disconnect()
+  process.disconnect!()
 }

@@ -53,5 +53,5 @@ export async function handOver({ address, port }: ListenEndpoint): Promise<void>
 
   // What is left open here would keep the process.
   server.close()
-  process.disconnect()
+  process.disconnect!()
 }

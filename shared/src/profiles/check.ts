@@ -100,7 +100,7 @@ let validator: Promise<Validator> | undefined
 
 async function createValidator(): Promise<Validator> {
   const { Validator } = await import('@cfworker/json-schema')
-  return new Validator(FILE_SCHEMA, '2020-12', false)
+  return new Validator(FILE_SCHEMA, { shortCircuit: false })
 }
 
 async function validate(document: unknown, complaint: string): Promise<void> {

@@ -32,7 +32,7 @@ export async function openShells(guest: LabHost): Promise<GuestShells> {
     socket.on('error', () => socket.destroy())
 
     // Whoever comes in says first what it was started for.
-    socket.once('data', (data) => expected.get(data[0] ?? 0)?.(socket))
+    socket.once('data', (data: Buffer) => expected.get(data[0] ?? 0)?.(socket))
   })
 
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))

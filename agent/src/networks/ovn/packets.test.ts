@@ -3,7 +3,7 @@ import { BlockList, isIPv4 } from 'node:net'
 import { promisify } from 'node:util'
 import { toolPath } from '@keelson/shared/exec'
 import type { GroupRuleSpec } from '@keelson/shared/node-items'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { createTenant, createTestNodes, groupItem, routerItem } from './testing/index.ts'
 

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { toolPath } from '@keelson/shared/exec'
 import type { DesiredItem } from '@keelson/shared/model'
 import { seededRng, systemClock } from '@keelson/shared/runtime'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest'
 import {
   decodeSet,

@@ -1,5 +1,5 @@
 /** The sparse writer on a device in memory that records which blocks were written. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import type { BlockDevice } from '../transfer/index.ts'
 import { createSparseWriter } from './sparse-writer.ts'

@@ -48,11 +48,13 @@ export function driverContext(options: DriverOptions): DriverContext {
   }
 }
 
+type Given<Arguments> = { [Index in keyof Arguments]-?: Exclude<Arguments[Index], undefined> }
+
 /** The StorageDriver methods as functions that take a context first, and no optional arguments. */
 type DriverOperations<Context> = {
   readonly [Call in keyof StorageDriver]-?: (
     context: Context,
-    ...args: Required<Parameters<Required<StorageDriver>[Call]>>
+    ...args: Given<Parameters<Required<StorageDriver>[Call]>>
   ) => ReturnType<Required<StorageDriver>[Call]>
 }
 

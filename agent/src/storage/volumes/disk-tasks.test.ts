@@ -1,7 +1,7 @@
 import { KeelsonError } from '@keelson/shared/errors'
 import type { DesiredDiskTask } from '@keelson/shared/model'
 import { createFakeClock, type FakeClock } from '@keelson/shared/testing'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import {
   createDiskTasks,

@@ -1,6 +1,6 @@
 /** The data safety rules, as properties of every possible plan. */
 import type { DesiredState } from '@keelson/shared/model'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import {
   abilities,

@@ -8,7 +8,7 @@ import { KeelsonError } from '@keelson/shared/errors'
 import type { DesiredState } from '@keelson/shared/model'
 import { type Rng, seededRng, sleep } from '@keelson/shared/runtime'
 import { createFakeClock, type FakeClock } from '@keelson/shared/testing'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { createMemoryLedger } from '../../ledger/index.ts'
 import {

@@ -104,7 +104,7 @@ export function openConsoles(directory: string): Consoles {
       resumeReadingIfAllowed()
     }
 
-    socket.on('data', (data) => {
+    socket.on('data', (data: Buffer) => {
       // A VM with endless output must be throttled, so that it does not delay the node's reports.
       socket.pause()
       isSending = true

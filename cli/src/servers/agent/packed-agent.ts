@@ -4,7 +4,14 @@ import { PassThrough, pipeline } from 'node:stream'
 import { createGzip } from 'node:zlib'
 import type { RemoteHost } from '@keelson/shared/exec'
 import { type Session, text } from '../../verb/index.ts'
-import { type Artifact, findArtifact, readSystemdFile, runOn, writeFiles } from '../host/index.ts'
+import {
+  type Artifact,
+  ensureNodeLibraries,
+  findArtifact,
+  readSystemdFile,
+  runOn,
+  writeFiles,
+} from '../host/index.ts'
 import {
   AGENT_DIRECTORY,
   readRollbackDropIn,
@@ -41,6 +48,8 @@ export async function deliverAgent(
   host: RemoteHost,
   agent: PackedAgent,
 ): Promise<void> {
+  await ensureNodeLibraries(host)
+
   let sentBytes = 0
   const counted = new PassThrough()
   const source = createReadStream(agent.file).on('data', (chunk) => {

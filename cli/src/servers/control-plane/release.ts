@@ -2,7 +2,13 @@
 import { createReadStream } from 'node:fs'
 import type { RemoteHost } from '@keelson/shared/exec'
 import { type Flag, type Session, text } from '../../verb/index.ts'
-import { type Artifact, findArtifact, type NamedHost, runOn } from '../host/index.ts'
+import {
+  type Artifact,
+  ensureNodeLibraries,
+  findArtifact,
+  type NamedHost,
+  runOn,
+} from '../host/index.ts'
 import type { ControlPlaneServer } from './inspect.ts'
 import { RELEASES } from './layout.ts'
 
@@ -37,6 +43,8 @@ export async function deliverRelease(
   const directory = `${root}/${releaseId(release)}`
   const known = await host.run(`cat ${directory}/VERSION 2>/dev/null || true`)
   if (known !== '') return known.trim()
+
+  await ensureNodeLibraries(host)
 
   // gzip's checksum detects a truncated upload. The lock waits for the script of a killed command.
   const version = await host.run(

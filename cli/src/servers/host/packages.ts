@@ -35,6 +35,19 @@ export async function ensurePackages(
 }
 
 /**
+ * Installs libatomic, which Node.js needs and a minimal Debian lacks. On a system without APT, the
+ * test run of the program names the missing library.
+ */
+export async function ensureNodeLibraries(host: RemoteHost): Promise<void> {
+  const state = await host.run(
+    `/sbin/ldconfig -p | grep -F libatomic.so.1 >/dev/null || ! command -v apt-get >/dev/null ||
+      echo missing`,
+  )
+
+  if (state.trim() === 'missing') await aptInstall(host, ['libatomic1'])
+}
+
+/**
  * Installs or upgrades packages, given by name or path. If the connection ends, apt continues, and
  * the next call waits for it. An installation that a power cut interrupted is completed first.
  */

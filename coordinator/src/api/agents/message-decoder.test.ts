@@ -1,7 +1,7 @@
 import { SessionRequest } from '@keelson/shared/api'
 import { agentMessageCodec } from '@keelson/shared/codec'
 import type { AgentMessage, HardwareReadings } from '@keelson/shared/model'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { helloOf } from '../../testing/index.ts'
 import { createAgentMessageDecoder } from './message-decoder.ts'

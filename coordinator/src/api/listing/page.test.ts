@@ -1,6 +1,6 @@
 import type { ListRequest } from '@keelson/shared/contract'
 import type { ObjectMeta } from '@keelson/shared/model'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { createTable, type Table } from '../../state/table.ts'
 import { pageSize, paginateTable } from './page.ts'

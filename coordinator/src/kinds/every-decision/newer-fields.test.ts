@@ -3,7 +3,7 @@
  * changes such records without knowing the fields: they have to stay.
  */
 import { KeelsonError } from '@keelson/shared/errors'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import type { StateView, Write } from '../../state/index.ts'
 import {

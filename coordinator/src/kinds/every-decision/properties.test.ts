@@ -4,7 +4,7 @@
  */
 import { KeelsonError } from '@keelson/shared/errors'
 import { contentUidOf, isClearingForRollback, isDiskful, type Volume } from '@keelson/shared/model'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { deriveDesiredState } from '../../nodes/dispatch/index.ts'
 import { MAXIMUM_WRITES, type StateView } from '../../state/index.ts'

@@ -1,6 +1,6 @@
 import type { PlacementReport } from '@keelson/shared/model'
 import { RACK_LABEL } from '@keelson/shared/model'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { explainVm, explainVolume } from '../explanation.ts'
 import {

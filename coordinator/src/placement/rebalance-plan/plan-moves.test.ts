@@ -1,6 +1,6 @@
 /** Plans rebalances from cluster records, and executes each move with the real decision code. */
 import { type EvictionPolicy, isDiskful, RACK_LABEL } from '@keelson/shared/model'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import {
   convergedEngineReport,
@@ -103,7 +103,7 @@ function carryOut(world: World, plan: ReturnType<typeof planMoves>): string[] {
   })
 
   for (let round = 0; round < 60; round++) {
-    for (let before = -1; before !== world.state.revision; ) {
+    for (let before = -1; before !== world.state.revision;) {
       before = world.state.revision
       world.run('AdvanceRebalance', operation, { operation })
     }

@@ -1,6 +1,6 @@
 import type { AffinityRule, GroupRule, PlacementRules } from '@keelson/shared/model'
 import { NO_RULES, RACK_LABEL } from '@keelson/shared/model'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { createPlacementFixture, type PlacementFixture, vmDemand } from '../fixture.ts'
 import { fleetView } from '../view/index.ts'

@@ -1,5 +1,5 @@
 import { KeelsonError } from '@keelson/shared/errors'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { createTrialState, type StateView } from '../../state/index.ts'
 import {

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { Move, PlacementPolicy, WhatIfResult, WhatIfStep } from '@keelson/shared/model'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { walkRunOptions } from '../../testing/index.ts'
 import { createFleet, type Fleet } from '../fleet/index.ts'

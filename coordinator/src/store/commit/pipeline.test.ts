@@ -1,6 +1,6 @@
 import { KeelsonError } from '@keelson/shared/errors'
 import { createFakeClock } from '@keelson/shared/testing'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { type Command, decide } from '../../kinds/index.ts'
 import {

@@ -1,5 +1,5 @@
 import { type HardwareReadings, NO_METRICS } from '@keelson/shared/model'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { createRecentMetrics, METRICS_PERIODS } from './recent-metrics.ts'
 

@@ -1,6 +1,6 @@
 /** What targets hear while problems grow and shrink, from the planner to each format. */
 import type { Finding, NotificationTargetSpec } from '@keelson/shared/model'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import type { Delivery } from './delivery.ts'
 import { formatPayload } from './format.ts'

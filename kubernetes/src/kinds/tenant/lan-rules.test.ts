@@ -1,5 +1,5 @@
 import { contains, parseIpAddress, parseSubnetOf } from '@keelson/shared/ip'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { ciliumDenials, confinedRules } from './lan-rules.ts'
 

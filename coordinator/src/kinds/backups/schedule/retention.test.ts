@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { expiredPoints, type RecoveryPoint, type Retention } from './retention.ts'
 

@@ -10,7 +10,7 @@ import {
   type RebalanceLimits,
   type Volume,
 } from '@keelson/shared/model'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import {
   type ClusterState,

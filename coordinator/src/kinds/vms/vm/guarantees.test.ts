@@ -1,6 +1,6 @@
 import { KeelsonError } from '@keelson/shared/errors'
 import { type GuaranteeMode, RACK_LABEL } from '@keelson/shared/model'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { effectivePolicy, enforcedRules, fleetView, verifyLoss } from '../../../placement/index.ts'
 import { policyId } from '../../../state/index.ts'
