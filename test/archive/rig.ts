@@ -92,7 +92,7 @@ export async function startRig(options: RigOptions = {}): Promise<Rig> {
       isDone = true
     })
 
-    for (await clock.settle(); !isDone; ) await clock.run(1)
+    for (await clock.settle(); !isDone;) await clock.run(1)
     return work
   }
 

@@ -65,7 +65,7 @@ async function measureOrders(note: Note): Promise<void> {
   }
 
   for (let count = 0; count < WARM_UP_ROUNDS; count++) await round()
-  for (const end = Date.now() + 12 * RUN_MS; Date.now() < end; ) rounds.push(await round())
+  for (const end = Date.now() + 12 * RUN_MS; Date.now() < end;) rounds.push(await round())
 
   note({
     name: 'vm start until its node has stored the order, beside nodes without an archive',

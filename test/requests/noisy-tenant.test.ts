@@ -49,7 +49,7 @@ async function pruneAfter(hours: number): Promise<void> {
   const now = cluster.clock.now() + hours * HOUR_MS
   const stamp = { ...admission.stamp('controller/history'), now }
 
-  for (let before = -1; before < cluster.state.revision; ) {
+  for (let before = -1; before < cluster.state.revision;) {
     before = cluster.state.revision
     await pipeline.submit({ type: 'PruneHistory', stamp, keepEvents: 200, keepOperations: 0 })
     await pipeline.submit({ type: 'ExpireRecords', stamp })

@@ -14,8 +14,7 @@ import type { NodeCommand } from './options.ts'
 
 /** What can be asked for. */
 export type ControlRequest =
-  | { readonly command: 'list' }
-  | { readonly command: NodeCommand; readonly host: string }
+  { readonly command: 'list' } | { readonly command: NodeCommand; readonly host: string }
 
 type ControlReply =
   | { readonly ok: true; readonly hosts: readonly SimulatedNodeState[] }

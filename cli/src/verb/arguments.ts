@@ -6,9 +6,7 @@
  * asked for with what has been typed.
  */
 export type Completion =
-  | string
-  | readonly string[]
-  | ((typed: string) => Promise<readonly string[]>)
+  string | readonly string[] | ((typed: string) => Promise<readonly string[]>)
 
 /** A word, or several, after a verb. `T` is what the verb gets. */
 export interface Argument<T> {

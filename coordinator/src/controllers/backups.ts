@@ -11,11 +11,7 @@ export interface BackupDeps extends IsolationDeps {
 }
 
 type Step =
-  | 'AdvanceBackupTarget'
-  | 'AdvanceOperation'
-  | 'PruneBackup'
-  | 'CleanUpRestore'
-  | 'SweepSnapshots'
+  'AdvanceBackupTarget' | 'AdvanceOperation' | 'PruneBackup' | 'CleanUpRestore' | 'SweepSnapshots'
 
 /** Takes every step that is due. */
 export async function advanceBackups(deps: BackupDeps): Promise<void> {

@@ -37,7 +37,7 @@ export function createHealingController(deps: HealingDeps): (signal: AbortSignal
   )
 
   async function forget(node: string, signal: AbortSignal): Promise<void> {
-    for (let wrote = true; wrote && state.nodes.has(node) && !signal.aborted; ) {
+    for (let wrote = true; wrote && state.nodes.has(node) && !signal.aborted;) {
       const before = state.revision
       await pipeline.submit(admission.plain('ForgetNode', ACTOR, { node }))
       wrote = state.revision > before

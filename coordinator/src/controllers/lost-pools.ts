@@ -16,7 +16,7 @@ export async function cleanUpLostPools(deps: LostPoolDeps, signal: AbortSignal):
   const { state } = pipeline
   for (const pool of lostPools(state)) {
     await isolate(deps, `pool/${pool}`, async () => {
-      for (let before = -1; state.revision > before && !signal.aborted; ) {
+      for (let before = -1; state.revision > before && !signal.aborted;) {
         before = state.revision
         await pipeline.submit(admission.plain('ForgetPool', 'controller/lost-pools', { pool }))
       }

@@ -23,7 +23,7 @@ export async function advanceRebalances(deps: RebalanceDeps, signal: AbortSignal
     if (!record || !isActive(record)) continue
 
     await isolate(deps, `operation/${operation}`, async () => {
-      for (let wrote = true; wrote && !signal.aborted; ) {
+      for (let wrote = true; wrote && !signal.aborted;) {
         const command = admission.plain('AdvanceRebalance', 'controller/rebalance', { operation })
         const committed = await pipeline.submit(command)
         wrote = committed.record('rebalance', operation) !== undefined

@@ -74,7 +74,7 @@ async function copyFile(
   target: Uploads,
   signal: AbortSignal,
 ): Promise<void> {
-  for (let offsetBytes = 0, sizeBytes = 1; offsetBytes < sizeBytes; ) {
+  for (let offsetBytes = 0, sizeBytes = 1; offsetBytes < sizeBytes;) {
     const request = { ...file, offsetBytes: BigInt(offsetBytes) }
     const piece = await callUnary(channel, CoordinatorServiceService.readUploadedFile, request, {
       signal,

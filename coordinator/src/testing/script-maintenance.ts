@@ -106,7 +106,7 @@ export const MAINTENANCE_VERBS: Readonly<Record<string, Verb>> = {
   rebalance: (world) => {
     const lines: string[] = []
     for (const operation of world.state.rebalances.sortedIds()) {
-      for (let wrote = true; wrote; ) {
+      for (let wrote = true; wrote;) {
         const stamp = world.stamp(`advance ${operation}`)
         const decision = world.decide({ type: 'AdvanceRebalance', stamp, operation })
         wrote = decision.writes.length > 0

@@ -91,7 +91,7 @@ export function* actionToCommands(
 export function* healingCommands(scene: CommandContext): Generator<Command, void, undefined> {
   const { state } = scene
   for (const { meta } of [...state.nodes.values()]) {
-    for (let before = -1; before < state.revision && state.nodes.has(meta.name); ) {
+    for (let before = -1; before < state.revision && state.nodes.has(meta.name);) {
       before = state.revision
       if (meta.deletionRequestedAt === undefined) break
 

@@ -5,14 +5,7 @@
 
 /** How a number is written; Grafana's names of units. */
 export type Unit =
-  | 'bytes'
-  | 'Bps'
-  | 'celsius'
-  | 'ops'
-  | 'percentunit'
-  | 's'
-  | 'short'
-  | 'dateTimeFromNow'
+  'bytes' | 'Bps' | 'celsius' | 'ops' | 'percentunit' | 's' | 'short' | 'dateTimeFromNow'
 
 /** From which number on a value gets a colour; below all of them it has the first. */
 export type ColourThresholds = readonly [

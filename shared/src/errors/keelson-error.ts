@@ -124,7 +124,7 @@ export async function ifFound<T>(call: Promise<T>): Promise<T | undefined> {
 /** The error's message followed by those of its causes, outermost first: "a: b: c". */
 export function errorChain(error: unknown): string {
   const messages: string[] = []
-  for (let at = error; at !== undefined && at !== null && messages.length < 16; ) {
+  for (let at = error; at !== undefined && at !== null && messages.length < 16;) {
     messages.push(at instanceof Error ? at.message || at.name : String(at))
     at = at instanceof Error ? at.cause : undefined
   }

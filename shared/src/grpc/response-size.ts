@@ -26,7 +26,7 @@ export function withResponseLimit<Req, Res>(
   limitBytes: number,
 ): UnaryHandler<Req, EncodedResponse<Res>> {
   return async (request, context) => {
-    for (let asked = request; ; ) {
+    for (let asked = request; ;) {
       const answer = await handler(asked, context)
       const bytes = method.responseSerialize(answer)
       if (bytes.length <= limitBytes) return { answer, bytes }

@@ -71,7 +71,7 @@ export function parseIpRange(text: string): IpRange | undefined {
 /** The fewest subnets that make up a range. */
 export function cidrsOf({ family, first, last }: IpRange): string[] {
   const cidrs: string[] = []
-  for (let next = first; next <= last; ) {
+  for (let next = first; next <= last;) {
     let hostBits = BITS[family]
     while (next % (1n << hostBits) !== 0n || next + (1n << hostBits) - 1n > last) hostBits--
 

@@ -29,7 +29,7 @@ export function byName(a: string, b: string): number {
 
 /** What the collator would say; 0 where it takes its tables to know. */
 function byPlainName(a: string, b: string): number {
-  for (let i = 0, j = 0; ; ) {
+  for (let i = 0, j = 0; ;) {
     const [one, other] = [rankAt(a, i), rankAt(b, j)]
     if (one === UNKNOWN || other === UNKNOWN) return 0
     if (one !== other || one === END) return Math.sign(one - other)

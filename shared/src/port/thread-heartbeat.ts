@@ -50,7 +50,7 @@ export function sendThreadHeartbeats(
     const readUntilMs = beatenAt
     beatenAt = nowMs()
 
-    for (let count = Atomics.load(heard, 0); sent - count > MOST_UNHEARD; ) {
+    for (let count = Atomics.load(heard, 0); sent - count > MOST_UNHEARD;) {
       Atomics.wait(heard, 0, count)
       count = Atomics.load(heard, 0)
     }

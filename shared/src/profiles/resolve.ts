@@ -23,7 +23,7 @@ export type FindProfile = (name: string) => HardwareProfileSpec | undefined
 export function resolveProfile(name: string, find: FindProfile): ResolvedProfile {
   const lineage: string[] = []
   let spec: HardwareProfileSpec = {}
-  for (let next: string | undefined = name; next !== undefined; ) {
+  for (let next: string | undefined = name; next !== undefined;) {
     if (lineage.includes(next)) {
       throw new KeelsonError('INVALID_ARGUMENT', `profile "${next}" extends itself`, {
         details: [[...lineage, next].join(' → ')],

@@ -63,7 +63,7 @@ export async function playScript(
 export async function replayScript(script: string, handler: ScriptHandler): Promise<string> {
   const lines = script.replace(/\n+$/, '').split('\n')
   const result: string[] = []
-  for (let at = 0; at < lines.length; ) {
+  for (let at = 0; at < lines.length;) {
     const line = lines[at]!
     if (line === '' || line.startsWith('#')) {
       result.push(line)

@@ -27,7 +27,7 @@ function runStream(placer: OnlinePlacer): Stream {
   const draw = mulberry32(STREAM_SEED)
   const [wanted, pairs]: [Request[], (Pair | null)[]] = [[], []]
   let firstRefused = -1
-  for (let refused = 0; refused < REFUSALS; ) {
+  for (let refused = 0; refused < REFUSALS;) {
     const next = flavour(draw)
     const pair = placer.allocate(next)
     if (pair === null && firstRefused < 0) firstRefused = wanted.length

@@ -61,7 +61,7 @@ describe('a VM on a two-node cluster with DRBD', () => {
       return counted
     }
 
-    for (const first = await read(); (await read()) === first; ) await delay(1_000)
+    for (const first = await read(); (await read()) === first;) await delay(1_000)
 
     // The other node's agent may still be reconnecting, or have yet to report the VM's removal.
     const target = lab.hosts.find((other) => other !== host)!

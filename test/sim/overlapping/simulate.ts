@@ -275,7 +275,7 @@ async function expectEventually(run: Run, check: () => Promise<string[]>): Promi
   if (run.isSafetyOnly) return clock.run(FAILOVER_MS)
 
   const deadline = clock.now() + RECOVERY_MS
-  for (let failedAt = clock.now(); clock.now() < failedAt + STABLE_MS && problems.size === 0; ) {
+  for (let failedAt = clock.now(); clock.now() < failedAt + STABLE_MS && problems.size === 0;) {
     await clock.run(STEP_MS)
     const found = await run.complete(check())
     if (found.length > 0) failedAt = clock.now()

@@ -185,7 +185,7 @@ async function readSample(
 
 async function readExactly(handle: FileHandle, start: number, length: number): Promise<Buffer> {
   const buffer = Buffer.allocUnsafe(length)
-  for (let done = 0; done < length; ) {
+  for (let done = 0; done < length;) {
     const { bytesRead } = await handle.read(buffer, done, length - done, start + done)
     if (bytesRead === 0) throw new Error(`it ends at byte ${start + done}, before its size`)
 

@@ -92,7 +92,7 @@ function recordReader(reader: SysReader) {
   function follow(path: string): string {
     const ahead = path.split('/').filter(Boolean)
     let place = '/'
-    for (let passed = 0; ahead.length > 0; ) {
+    for (let passed = 0; ahead.length > 0;) {
       const next = posix.join(place, ahead.shift()!)
       const target = MAGIC.test(next) ? undefined : noteLink(next)
       if (target === undefined || ++passed > MAX_LINKS) place = next

@@ -78,7 +78,7 @@ export function memoryStructures(table: Buffer): Buffer {
 
 function parseStructures(table: Buffer): readonly Structure[] {
   const structures: Structure[] = []
-  for (let at = 0; at + 4 <= table.length; ) {
+  for (let at = 0; at + 4 <= table.length;) {
     const type = table.readUInt8(at)
     const length = table.readUInt8(at + 1)
     if (type === END_OF_TABLE || length < 4 || at + length > table.length) break

@@ -11,7 +11,7 @@ it('a simulated node has the same bridges, errors and refusals as a real node', 
   const seen = () => driver.list().get('u1')
 
   async function bring(wanted: Parameters<typeof driver.plan>[0]): Promise<void> {
-    for (let step = (await driver.plan(wanted, signal)).step; step; ) {
+    for (let step = (await driver.plan(wanted, signal)).step; step;) {
       await driver.perform(step, call)
       step = (await driver.plan(wanted, signal)).step
     }

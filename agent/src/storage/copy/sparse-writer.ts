@@ -161,7 +161,7 @@ function* splitRange(
   unitBytes: number,
 ): Generator<Range> {
   const limit = offsetBytes + lengthBytes
-  for (let start = offsetBytes; start < limit; ) {
+  for (let start = offsetBytes; start < limit;) {
     const end = Math.min(limit, start - (start % unitBytes) + unitBytes)
     yield { start, end }
     start = end

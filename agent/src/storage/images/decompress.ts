@@ -118,7 +118,7 @@ async function writeSparse(
       storedBytes += chunk.length
       requireFreeSpace(storedBytes, space)
 
-      for (let done = 0; done < chunk.length; ) {
+      for (let done = 0; done < chunk.length;) {
         const result = await file.write(chunk, done, chunk.length - done, offsetBytes + done)
         done += result.bytesWritten
       }

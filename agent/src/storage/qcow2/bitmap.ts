@@ -47,7 +47,7 @@ export function createBitmap(length: number): Bitmap {
       if (first < after) bytes.fill(0xff, first / 8, after / 8)
     },
     *runs(value = true, start = 0, end = length) {
-      for (let first = findNext(value, start, end); first < end; ) {
+      for (let first = findNext(value, start, end); first < end;) {
         const after = findNext(!value, first, end)
         yield [first, after]
         first = findNext(value, after, end)

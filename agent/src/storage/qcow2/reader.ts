@@ -153,7 +153,7 @@ function createByteReader(chunks: AsyncIterable<Buffer>): ByteReader {
     position: () => position,
     isAtEnd,
     async fill(buffer) {
-      for (let filled = 0; filled < buffer.length; ) {
+      for (let filled = 0; filled < buffer.length;) {
         check(!(await isAtEnd()), 'it is truncated')
         const copied = unread.copy(buffer, filled)
         unread = unread.subarray(copied)

@@ -39,7 +39,7 @@ export function createFrameStream(stream: Duplex, peer: string): FrameStream {
   /** Waits for the next `length` bytes, and keeps any surplus in `buffered` for the next call. */
   async function readExactly(length: number): Promise<Buffer> {
     const parts = [buffered]
-    for (let bytes = buffered.length; bytes < length; ) {
+    for (let bytes = buffered.length; bytes < length;) {
       const { done, value } = await chunks.next().catch(connectionLost)
       if (done) connectionLost()
 

@@ -18,7 +18,7 @@ export function createSocketReader(socket: Socket): (buffer: Buffer) => Promise<
   }
 
   return async (buffer) => {
-    for (let filledBytes = 0; filledBytes < buffer.length; ) {
+    for (let filledBytes = 0; filledBytes < buffer.length;) {
       if (unread.length === 0) unread = await nextChunk()
 
       const copiedBytes = unread.copy(buffer, filledBytes)

@@ -78,7 +78,7 @@ function inspectHeaders(onHeader: (header: RpcHeader) => void): ChunkInspector {
   let bodyBytesLeft = 0
 
   return (chunk) => {
-    for (let offset = 0; offset < chunk.length; ) {
+    for (let offset = 0; offset < chunk.length;) {
       // Skip the rest of the previous message's body, then collect the next header.
       const skippedBytes = Math.min(bodyBytesLeft, chunk.length - offset)
       bodyBytesLeft -= skippedBytes

@@ -50,7 +50,7 @@ export async function followEntries(
   const end = streamEnd(session)
   const signal = AbortSignal.any([terminal.signal, end])
   try {
-    for (let page = first; !end.aborted; ) {
+    for (let page = first; !end.aborted;) {
       const { entries, expiredSequence, lastSequence, more } = page
       if (format !== 'table' && format !== 'wide') {
         for (const one of entries) await write([one])

@@ -76,7 +76,7 @@ export async function uploadRange(
   const client = await session.client()
   const sizeBytes = BigInt(range.sizeBytes)
   let data: Buffer = Buffer.alloc(0)
-  for (let offsetBytes = 0n; ; ) {
+  for (let offsetBytes = 0n; ;) {
     const piece = { sha256, sizeBytes, offsetBytes, data, tenant, uploadId: '' }
     offsetBytes = (await client.call(ImageServiceService.uploadImageFile, piece)).receivedBytes
     if (offsetBytes >= sizeBytes) return data.length > 0
@@ -123,7 +123,7 @@ export async function readChunk(
   offsetBytes: number,
 ): Promise<Buffer> {
   const buffer = Buffer.allocUnsafe(Math.min(PIECE_BYTES, sizeBytes - offsetBytes))
-  for (let done = 0; done < buffer.length; ) {
+  for (let done = 0; done < buffer.length;) {
     const position = startBytes + offsetBytes + done
     const { bytesRead } = await file.read(buffer, done, buffer.length - done, position)
     if (bytesRead === 0) {

@@ -63,7 +63,7 @@ export function createAgentMessageDecoder(): (bytes: Buffer) => AgentMessage {
 
 function fieldsOf(message: Buffer): Fields {
   const fields: Fields = new Map()
-  for (const reader = new BinaryReader(message); reader.pos < reader.len; ) {
+  for (const reader = new BinaryReader(message); reader.pos < reader.len;) {
     const from = reader.pos
     const [number, wireType] = reader.tag()
     reader.skip(wireType, number)

@@ -127,7 +127,7 @@ export function createKeeperStream(options: KeeperStreamOptions): KeeperStream {
     const queue = [...checkpoint.frames]
     let { revision } = checkpoint
 
-    for (let offsetBytes = 0; !isStopped; ) {
+    for (let offsetBytes = 0; !isStopped;) {
       if (!tail.reaches(revision)) {
         throw new KeelsonError('DEADLINE_EXCEEDED', 'the node receives the checkpoint too slowly')
       }

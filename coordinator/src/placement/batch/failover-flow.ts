@@ -27,7 +27,7 @@ export function createFailoverFlow(problem: PairProblem): FailoverFlow {
  */
 function assignGreedily(problem: PairProblem, plan: PairPlan): void {
   const { covered: slotsByGroup, runningByGroup } = plan
-  for (let madeProgress = true; madeProgress; ) {
+  for (let madeProgress = true; madeProgress;) {
     madeProgress = false
 
     for (let group = 0; group < problem.groupCount; group++) {

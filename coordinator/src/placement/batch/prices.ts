@@ -143,7 +143,7 @@ export function createLagrangianPrices(
         dilation = createDilation(groupCount)
       }
 
-      for (let used = 0; used < evaluations && bound() >= target; ) {
+      for (let used = 0; used < evaluations && bound() >= target;) {
         const hasDirection = dilation.direct(subgradient, direction)
         if (!hasDirection) return
 

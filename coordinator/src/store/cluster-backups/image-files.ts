@@ -34,7 +34,7 @@ async function* readStored(
   uploads: UploadStore,
   { owner, sha256, sizeBytes }: AppendedFile,
 ): AsyncGenerator<Uint8Array> {
-  for (let offsetBytes = 0; offsetBytes < sizeBytes; ) {
+  for (let offsetBytes = 0; offsetBytes < sizeBytes;) {
     const piece = await uploads.of(owner).read(sha256, offsetBytes)
     if (!piece?.data.length) {
       throw new KeelsonError('ABORTED', 'an image was deleted during the backup; try again')

@@ -55,7 +55,7 @@ export async function campaign(
 ): Promise<Leadership> {
   const { clock, onError, onWaiting, rng } = options
   let waitsFor = ''
-  for (let failures = 0; ; ) {
+  for (let failures = 0; ;) {
     signal.throwIfAborted()
 
     try {

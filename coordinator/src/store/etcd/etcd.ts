@@ -133,7 +133,7 @@ export async function openEtcdStore(
 
   async function insist<T>(call: () => Promise<T>): Promise<T> {
     const giveUpAt = clock.now() + patienceMs
-    for (let failures = 0; ; ) {
+    for (let failures = 0; ;) {
       try {
         return await call()
       } catch (error) {
@@ -183,7 +183,7 @@ export async function openEtcdStore(
 
       const whole = firstPageRange(layout, prefix, pageRecords)
       let span: PageRange | undefined = whole
-      for (let next = read(whole); span; ) {
+      for (let next = read(whole); span;) {
         const page: RangeResponse = await next
         const { kvs } = page
         assertOpen()

@@ -9,7 +9,7 @@ function readAll(keys: readonly string[], prefix: string, most: number) {
   const first = firstPageRange(LAYOUT, prefix, most)
   const read: string[] = []
   let counted = 0
-  for (let span: PageRange | undefined = first; span; ) {
+  for (let span: PageRange | undefined = first; span;) {
     const { end, key, limit }: PageRange = span
     const within = keys.filter((one) => LAYOUT.records + one >= key && LAYOUT.records + one < end)
     const page = within.slice(0, limit)

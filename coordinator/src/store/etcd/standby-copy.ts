@@ -92,7 +92,7 @@ export function startStandbyCopy<T>(
   }
 
   async function keep(): Promise<void> {
-    for (let failures = 0; !signal.aborted; ) {
+    for (let failures = 0; !signal.aborted;) {
       await copy().catch(() => undefined)
       known = undefined
       revision = 0

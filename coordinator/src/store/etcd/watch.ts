@@ -40,7 +40,7 @@ export async function* followEtcd(
   { clock, fromRevision, layout, rng, signal }: FollowOptions,
 ): AsyncGenerator<Commit> {
   let next = fromRevision
-  for (let failures = 0; !signal.aborted; ) {
+  for (let failures = 0; !signal.aborted;) {
     try {
       const startRevision = BigInt(await findEtcdRevision(client, layout, next))
       // The writer's record comes along: it knows at which revision records were removed.

@@ -119,7 +119,7 @@ export async function* readSubjectChanges(
   of: string,
 ): AsyncGenerator<{ readonly at: number; readonly changes: MetricChanges | undefined }> {
   const read = windowOf(file)
-  for (let start = 0; ; ) {
+  for (let start = 0; ;) {
     const found = readHead(await read(start, HEAD_BYTES))
     if (found === undefined) return
 

@@ -110,7 +110,7 @@ export async function compareExtents(
   let oldExtent: FileExtent = { start: 0, end: 0, shift: undefined }
   let newExtent = oldExtent
   try {
-    for (let offset = 0; offset < Infinity; ) {
+    for (let offset = 0; offset < Infinity;) {
       // Advance each file to the extent that contains or follows `offset`. After a file's last
       // extent comes PAST_THE_END, which starts at Infinity and so eventually ends the loop.
       while (oldExtent.end <= offset) oldExtent = (await before.next()).value ?? PAST_THE_END

@@ -20,7 +20,7 @@ async function run(...lines: string[]): Promise<string> {
 
 /** Has every online node apply its desired state, until nothing changes. */
 async function settle(): Promise<void> {
-  for (let revision = 0; revision < world.state.revision; ) {
+  for (let revision = 0; revision < world.state.revision;) {
     revision = world.state.revision
     const online = [...world.state.nodes.values()].filter(({ status }) => status.phase === 'Online')
     await run('rebalance', ...online.map(({ meta }) => `report ${meta.name}`), 'advance')

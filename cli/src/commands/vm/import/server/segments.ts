@@ -89,7 +89,7 @@ export function extendChecksum(checksum: string, segmentHash: string): string {
 /** Splits a segment into chunks that cover it, with adjacent clusters in one extent. */
 export function* chunksOf(segment: Segment, clusters: Clusters): Generator<ImportChunk> {
   const offsetOf = (index: number): bigint => BigInt(segment.offsetBytes + index * CLUSTER_BYTES)
-  for (let index = 0; index < clusters.length; ) {
+  for (let index = 0; index < clusters.length;) {
     const start = offsetOf(index)
     const runs: { readonly offsetBytes: bigint; readonly parts: Buffer[] }[] = []
     for (let room = IMPORT_CHUNK.maxDataBytes; room > 0 && index < clusters.length; index++) {
