@@ -137,6 +137,10 @@ function describe({ error, instanceLocation, keyword, keywordLocation }: OutputU
       : []
   }
 
+  if (keyword === 'enum') {
+    return say(`must be any of ${JSON.stringify(schemaAt(keywordLocation).enum)}.`)
+  }
+
   if (keyword === 'type') {
     const expected = error.slice(error.indexOf('Expected ')).match(/\b\w+(?=")/g) ?? []
     return say(`must be ${expected.map((type) => TYPES[type] ?? type).join(' or ')}`)

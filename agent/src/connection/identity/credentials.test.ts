@@ -158,7 +158,7 @@ describe('the credentials of a node', () => {
   it('are reported as expired after their lifetime, until a new join token enrolls the node again with the same machine key', async () => {
     await start().source(signal)
     token = undefined
-    await clock.advance(2 * HOUR_MS)
+    clock.set(2 * HOUR_MS)
 
     const later = start()
     await expect(later.source(signal)).rejects.toMatchObject({
@@ -201,7 +201,7 @@ describe('the credentials of a node', () => {
     await rm(joinTokenFile)
     credentials.disowned()
     expect(await credentials.source(signal)).toBe(source)
-    await clock.advance(2 * HOUR_MS)
+    clock.set(2 * HOUR_MS)
     await expect(credentials.source(signal)).rejects.toThrow('the certificate of this node expired')
   })
 
