@@ -3,7 +3,7 @@ import { sameData } from '@keelson/shared/model'
 import type { ResourceMembership } from './driver.ts'
 import type { KernelResource } from './kernel/index.ts'
 import { isIsolatedPrimary } from './plan-role.ts'
-import { hasEnoughDisks, quorumSettingOf } from './quorum-setting.ts'
+import { copiesOf, hasEnoughDisks, quorumSettingOf } from './quorum-setting.ts'
 import { peerRecordsOf, type ResourceRecord } from './records.ts'
 import type { DrbdProfile } from './versions.ts'
 
@@ -22,7 +22,10 @@ export function isConfigured(
   // event stream has caught up, so `kernel` is not older than the change.
   const hasPeers = record.configHash !== '' && sameData(record.peers, peerRecordsOf(desired))
   const setting = quorumSettingOf(desired.replication, profile)
-  if (!hasPeers || record.quorum !== setting) return false
+
+  // A frozen primary holds its writes with a stricter setting, which keeps the desired promise too.
+  const isStricter = copiesOf(setting) > 0 && copiesOf(record.quorum) > copiesOf(setting)
+  if (!hasPeers || (record.quorum !== setting && !isStricter)) return false
 
   // DRBD accepts a setting that a running primary cannot meet, but lets that primary write on.
   const isWriting = kernel.role === 'Primary' && !isIsolatedPrimary(kernel)

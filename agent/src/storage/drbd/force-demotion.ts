@@ -1,5 +1,5 @@
 /** Fails the pending and future I/O of a primary, so that its user can close the device. */
-import { isLinked } from '@keelson/shared/model'
+import { isLinked, type KernelPeer } from '@keelson/shared/model'
 import { adjustResource } from './adjust.ts'
 import type { DrbdContext, ResourceContext } from './context.ts'
 import type { ResourceRecord } from './records.ts'
@@ -31,11 +31,18 @@ export async function failIo(
  * another node has written since. On a new one it resyncs them.
  */
 export async function renewLostConnections(resource: ResourceContext): Promise<void> {
-  const { config, context, kernel, signal } = resource
+  const { config, kernel } = resource
   const lostPeers = kernel()?.peers.filter((peer) => !peer.isClient && !isLinked(peer)) ?? []
-  if (config.disk === undefined || lostPeers.length === 0) return
+  if (config.disk !== undefined && lostPeers.length > 0) await renew(resource, lostPeers)
 
-  for (const { nodeId } of lostPeers) {
+  await resource.remember({ wasIsolated: false })
+}
+
+async function renew(
+  { config, context, signal }: ResourceContext,
+  peers: readonly KernelPeer[],
+): Promise<void> {
+  for (const { nodeId } of peers) {
     await context.tools.setup(['disconnect', config.name, String(nodeId), '--force=yes'], {
       signal,
     })

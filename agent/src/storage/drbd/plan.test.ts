@@ -1,8 +1,9 @@
 import { describe, expect, it } from 'vitest'
+import { isConfigured } from './applied-config.ts'
 import type { ResourceConfig } from './driver.ts'
 import type { KernelPeer, KernelResource } from './kernel/index.ts'
 import { findRecordUpdates, planResourceStep, type ResourcePlanInput } from './plan.ts'
-import type { ResourceRecord } from './records.ts'
+import { peerRecordsOf, type ResourceRecord } from './records.ts'
 import { configFixture } from './testing.ts'
 import { profileOf } from './versions.ts'
 
@@ -152,15 +153,16 @@ describe('the DRBD step planner', () => {
     [
       'Primary Inconsistent; Connecting; Connected SyncTarget Secondary UpToDate',
       { peers: TWO_PEERS },
-      undefined,
+      'detach',
     ],
     ['Primary Diskless; Connecting; Connecting', { peers: TWO_PEERS }, undefined],
     ['Primary Diskless; Connecting; StandAlone', { peers: TWO_PEERS }, 'connect'],
     [
       'Primary Diskless; Connecting; Connected Established Secondary UpToDate',
       { peers: TWO_PEERS },
-      'attach',
+      undefined,
     ],
+    [`Primary Diskless; ${SOURCE}; ${peerWith('UpToDate')}`, { peers: TWO_PEERS }, 'attach'],
     [
       `Primary Inconsistent; ${SOURCE}; ${peerWith('Inconsistent')}`,
       { peers: TWO_PEERS },
@@ -517,7 +519,7 @@ describe('the order to mark Outdated data as UpToDate', () => {
 describe('the quorum setting', () => {
   const alone = kernel('Primary UpToDate; Connecting')
   const frozen = { ...alone, suspended: ['quorum'], device: { ...alone.device!, quorum: false } }
-  const record = { ...RECORD, quorum: 2 }
+  const record = { ...RECORD, quorum: 2, wasIsolated: true }
   const stepOf = (wanted: Wanted, change: Partial<ResourcePlanInput> = {}) =>
     planResourceStep(situation(undefined, wanted, { kernel: frozen, record, ...change }))?.step
 
@@ -545,7 +547,7 @@ describe('the quorum setting', () => {
   })
 
   it('stays a majority for a desired state of 0.5.0', () => {
-    const change = { record: { ...RECORD, quorum: 'majority' as const } }
+    const change = { record: { ...record, quorum: 'majority' as const } }
     expect(stepOf({ primary: true, quorum: true }, change)).toBe(undefined)
   })
 })
@@ -556,7 +558,8 @@ describe('a frozen primary with two peers', () => {
   function stepOf(state: string, hasQuorum: boolean, change: Partial<ResourceRecord>) {
     const reported = kernel(state)
     const device = { ...reported.device!, quorum: hasQuorum }
-    const input = { kernel: { ...reported, device }, record: { ...RECORD, ...change } }
+    const record = { ...RECORD, wasIsolated: !hasQuorum, ...change }
+    const input = { kernel: { ...reported, device }, record }
     return planResourceStep(situation(undefined, wanted, input))?.step
   }
 
@@ -573,6 +576,23 @@ describe('a frozen primary with two peers', () => {
     expect(stepOf(withOne, false, { quorum: 3 })).toBe('requestGeneration')
     expect(stepOf(alone, false, requested)).toBeUndefined()
     expect(stepOf(withOne, true, requested)).toBe('remember')
+  })
+
+  it('has its peers and at least its quorum while it requires all replicas', () => {
+    const { config, profile } = situation(undefined, wanted)
+    const reported = kernel(alone)
+    const frozen = { ...reported, device: { ...reported.device!, quorum: false } }
+    const record = { ...RECORD, peers: peerRecordsOf(config) }
+
+    expect(isConfigured(config, profile, { ...record, quorum: 3 }, frozen)).toBe(true)
+    expect(isConfigured(config, profile, { ...record, quorum: 1 }, frozen)).toBe(false)
+  })
+
+  it('renews its connections first if DRBD has demoted it', () => {
+    const demoted = 'Secondary UpToDate; Connecting; Connecting'
+    expect(stepOf(alone, false, { quorum: 3, wasIsolated: false })).toBe('remember')
+    expect(stepOf(demoted, false, { quorum: 3 })).toBe('renewConnections')
+    expect(stepOf(demoted, false, { quorum: 3, wasIsolated: false })).toBe('setQuorum')
   })
 
   it('does not reconnect a peer during the exchange of bitmaps', () => {

@@ -23,6 +23,7 @@ import { peersToPauseOrResume } from './paused-peers.ts'
 import {
   acceptsOutdatedData,
   dropsWriter,
+  isIsolatedPrimary,
   needsForcedDemotion,
   overridesQuorum,
 } from './plan-role.ts'
@@ -44,6 +45,7 @@ export type StepName =
   | 'endPreparation'
   | 'setQuorum'
   | 'requestGeneration'
+  | 'renewConnections'
   | 'makeMetadata'
   | 'configure'
   | 'attach'
@@ -101,6 +103,12 @@ export function planResourceStep(input: ResourcePlanInput): PendingResourceStep 
 
   if (record?.isPreparing) return { step: 'endPreparation', text: 'was promoted by the agent' }
 
+  // DRBD also demotes an isolated primary by itself, as when it meets a peer of another primary.
+  // This must precede the return of a peer.
+  if (record?.wasIsolated && kernel?.role === 'Secondary') {
+    return { step: 'renewConnections', text: 'may have failed writes' }
+  }
+
   // A forced demotion goes first: with quorum off, the frozen writes would be acknowledged. The
   // quorum setting is next, because other steps wait for those writes, or DRBD refuses them.
   const demotion = needsForcedDemotion(input) ? planDemotion(input) : undefined
@@ -141,7 +149,9 @@ function planQuorum(input: ResourcePlanInput): PendingResourceStep | undefined {
   if (record === undefined || kernel?.device === undefined) return undefined
 
   const setting = quorumSettingNow(input)
-  if (record.quorum !== setting) return { step: 'setQuorum', text: 'has another quorum setting' }
+
+  // The text names the setting, because the executor delays a step that repeats the last one.
+  if (record.quorum !== setting) return { step: 'setQuorum', text: `needs the quorum ${setting}` }
 
   const mayResume = setting === QUORUM_OFF && kernel.device.disk === 'UpToDate'
   if (mayResume && isFrozenByFencing(kernel)) return { step: 'setQuorum', text: 'is still frozen' }
@@ -175,7 +185,7 @@ function planYield({ isDue }: ResourcePlanInput): PendingResourceStep | undefine
 
 function planDetach({ config, kernel }: ResourcePlanInput): PendingResourceStep | undefined {
   if (mayResyncFromStalePeer(config, kernel)) {
-    return { step: 'detach', text: 'has lost the source of its resync' }
+    return { step: 'detach', text: 'has lost a peer during its resync' }
   }
 
   if (sharesSyncSource(kernel)) return { step: 'detach', text: 'resyncs while a peer does' }
@@ -251,6 +261,7 @@ export function findRecordUpdates(input: ResourcePlanInput): Partial<ResourceRec
     verifyToken: startedVerifyToken(input, record),
     twoPrimariesUntil: dualPrimaryDeadline,
     wasShared: wasRecentlyDualPrimary,
+    wasIsolated: input.profile.kind === 'Full' && isIsolatedPrimary(kernel),
     isGenerationRequested: record.isGenerationRequested === true && mayResumeWithoutPeer(input),
     // A request to promote without quorum is used up once this node is Primary.
     ...(quorumOverride !== undefined && kernel.role === 'Primary' && { quorumOverride }),
@@ -260,6 +271,7 @@ export function findRecordUpdates(input: ResourcePlanInput): Partial<ResourceRec
   const recordedFields = {
     discardOffers: 0,
     wasShared: false,
+    wasIsolated: false,
     isGenerationRequested: false,
     lacksOwnData: false,
     unconfirmedTargets: [],

@@ -33,6 +33,8 @@ export interface ResourceRecord {
   readonly quorum?: QuorumSetting | undefined
   /** DRBD will begin a data generation when this frozen primary resumes. */
   readonly isGenerationRequested?: boolean
+  /** It was an isolated primary, and its connections have not been renewed or restored since. */
+  readonly wasIsolated?: boolean
   /** The agent may have promoted the resource for a step of its own, and must demote it again. */
   readonly isPreparing?: boolean
   /** Metadata was created on the backing device. From then on, missing metadata is data loss. */

@@ -56,6 +56,7 @@ export const STEPS: Readonly<Record<StepName, Step>> = {
     await requestGeneration(resource, () => findPeerToReconnect(planInputOf(resource)))
     await applyQuorum(resource)
   },
+  renewConnections: renewLostConnections,
   makeMetadata,
   configure: configureResource,
   attach: (resource) => withBackoff(resource, 'attach', () => attach(resource)),

@@ -88,6 +88,7 @@ export const FAKE_STEPS: Readonly<Record<StepName, FakeStep>> = {
   endPreparation: () => RETRY_LATER,
   setQuorum: (resource) => setQuorum(resource, quorumSettingNow(resource.situation)),
   requestGeneration,
+  renewConnections,
   makeMetadata: createMetadata,
   configure,
   attach: (resource) => configure(resource) && !resource.situation.record?.lacksOwnData,
@@ -184,6 +185,12 @@ function requestGeneration(resource: FakeResourceContext): boolean {
 
   remember({ isGenerationRequested: true })
   return setQuorum(resource, quorumSettingOf(config.replication, fabric.profile))
+}
+
+function renewConnections(resource: FakeResourceContext): boolean {
+  memberOf(resource).met.clear()
+  resource.remember({ wasIsolated: false })
+  return DONE
 }
 
 function setQuorum(resource: FakeResourceContext, setting: QuorumSetting): boolean {
@@ -408,9 +415,7 @@ function setPrimary(resource: FakeResourceContext, primary: boolean): boolean {
   // from before a forced demotion (`failsIo`), because that opener must not write again.
   if (!primary && needsForcedDemotion(resource.situation)) {
     failIo(resource, member)
-
-    // The real driver recreates the lost connections.
-    member.met.clear()
+    renewConnections(resource)
   }
 
   if (primary ? member.failsIo : member.primary) checkClosed(group, member)

@@ -8,7 +8,6 @@ import {
   type DirtyBlocks,
   dirtyBlockBytes,
   dirtyBlocksFor,
-  type FakeMetadata,
 } from './metadata.ts'
 import {
   activeLinks,
@@ -76,7 +75,7 @@ function hasDifferences(group: ReplicaGroup, { ends: [a, b] }: Link): boolean {
   const dataB = attachedMetadataOf(b)!
   if (dataA.state !== dataB.state) return true
 
-  const bitmap = mergeBitmaps(dataA, a, dataB, b)
+  const bitmap = mergeBitmaps(a, b)
   for (const write of group.writes) {
     if (reaches(write, a) && reaches(write, b)) bitmap.blocks.delete(write.offset)
   }
@@ -84,10 +83,10 @@ function hasDifferences(group: ReplicaGroup, { ends: [a, b] }: Link): boolean {
   return dirtyBlockBytes(bitmap) > 0
 }
 
-function mergeBitmaps(dataA: FakeMetadata, a: Member, dataB: FakeMetadata, b: Member): DirtyBlocks {
+function mergeBitmaps(a: Member, b: Member): DirtyBlocks {
   const bitmap: DirtyBlocks = { wholeBytes: 0, blocks: new Set() }
-  addDirtyBlocks(bitmap, dataA.dirt.get(nodeOf(b)))
-  addDirtyBlocks(bitmap, dataB.dirt.get(nodeOf(a)))
+  addDirtyBlocks(bitmap, attachedMetadataOf(a)?.dirt.get(nodeOf(b)))
+  addDirtyBlocks(bitmap, attachedMetadataOf(b)?.dirt.get(nodeOf(a)))
   return bitmap
 }
 
@@ -123,7 +122,7 @@ function chooseSource(
 function beginSync(group: ReplicaGroup, link: Link, source: Member, target: Member): void {
   const from = attachedMetadataOf(source)!
   const to = attachedMetadataOf(target)!
-  const bitmap = mergeBitmaps(from, source, to, target)
+  const bitmap = mergeBitmaps(source, target)
 
   // Newly created metadata has no generation. A full resync covers the single blocks too.
   const needsFullResync = to.generation === ''
@@ -295,10 +294,7 @@ function updateThirdReplicaBitmaps(
 
 /** The blocks that either has marked for the other, except for frozen writes that both have. */
 function differencesOf(group: ReplicaGroup, a: Member, b: Member): DirtyBlocks {
-  const bitmap: DirtyBlocks = { wholeBytes: 0, blocks: new Set() }
-  addDirtyBlocks(bitmap, attachedMetadataOf(a)?.dirt.get(nodeOf(b)))
-  addDirtyBlocks(bitmap, attachedMetadataOf(b)?.dirt.get(nodeOf(a)))
-
+  const bitmap = mergeBitmaps(a, b)
   for (const { applied, offset, primary } of group.writes) {
     const isCutOff = connectedTo(group, primary).length === 0
     if (isCutOff && applied.has(a) && applied.has(b)) bitmap.blocks.delete(offset)
