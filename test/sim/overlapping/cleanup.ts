@@ -1,7 +1,9 @@
 /** The work that is left to clients and to the administrator once no further faults occur. */
 
+import { contentUidOf } from '@keelson/shared/model'
 import { nodeLossImpact } from '../../../coordinator/src/kinds/cluster/node/remove-lost.ts'
 import { finishedCopies } from '../../../coordinator/src/testing/operations/imports.ts'
+import { copiesOf, isConsistent } from '../copies.ts'
 import { hasOnlyCopy, mayHaveOnlyCopy } from '../waits.ts'
 import type { Run } from './run.ts'
 
@@ -63,14 +65,26 @@ export async function deleteDestroyedNode(run: Run, node: string): Promise<strin
     world.report(`false loss: ${volume.meta.name} is announced as lost with ${node}`)
   }
 
+  const withoutData = lost.filter((name) => {
+    const copies = copiesOf({ uids: [contentUidOf(state.volumes.get(name)!)] }, world.hosts)
+    return !copies.some((copy) => copy.node !== node && isConsistent(copy))
+  })
+
+  const deleteVms = async (ofVolumes: readonly string[]): Promise<void> => {
+    for (const name of ofVolumes.flatMap((volume) => [...state.nodeIndex.vmsOf(volume)])) {
+      await admin.send('DeleteVirtualMachine', { name, keepVolumes: true, force: true })
+    }
+  }
+
   const isDeleted = !(await admin.send('LoseNode', { node, acceptDataLoss: lost.length > 0 }))
-  if (isDeleted) return volumes
+  if (isDeleted) {
+    // A diskless VM outlives the last copy of its disk.
+    await deleteVms(withoutData)
+    return volumes
+  }
 
   await admin.send('ConfirmNodeOff', { node, why: 'it is destroyed' })
-
-  for (const name of volumes.flatMap((volume) => [...state.nodeIndex.vmsOf(volume)])) {
-    await admin.send('DeleteVirtualMachine', { name, keepVolumes: true, force: true })
-  }
+  await deleteVms(volumes)
 
   const refusal = await admin.send('LoseNode', { node, acceptDataLoss: lost.length > 0 })
   if (refusal) world.report(`node stays: ${refusal.message}`)

@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest'
 import { fenceIfRequired } from '../overlapping/liveness.ts'
 import { runScenario } from '../scenario.ts'
-import { expectRepaired } from './steps.ts'
+import { expectRepaired, nodesOf } from './steps.ts'
 
 it.each([1_500, 10_000])(
   'keeps the writes that only the target of a cancelled migration has, when it reboots after %i ms',
@@ -102,3 +102,26 @@ it.each(['isolate', 'powerOff'] as const)(
       await expectRepaired(scenario)
     }),
 )
+
+it('restarts a VM of one replica whose target was cut off during its migration', () =>
+  runScenario({}, async (scenario) => {
+    const { createVm, faults, guestsOf, host, isWriting, run, state, until, wait } = scenario
+    const source = await createVm('web', 2)
+    const spare = nodesOf(scenario, 'web-root').find((one) => one !== source)!
+    await run('RemoveReplica', { volume: 'web-root', node: spare })
+    await until(() => state().volumes.get('web-root')!.status.replicas.length === 1)
+
+    for (const guest of host(source).vms.guests.values()) guest.isBusy = true
+    await run('MoveVirtualMachine', { name: 'web', toNode: spare, withLocalDisks: true })
+    await until(() => host(spare).vms.guests.size > 0)
+    faults.isolate(spare)
+
+    const change = { name: 'web', setLabels: {}, removeLabels: [], expectedResourceVersion: 0 }
+    await wait(1_500)
+    await run('UpdateVirtualMachine', { ...change, runPolicy: 'Halted' })
+    await wait(5_000)
+    await run('UpdateVirtualMachine', { ...change, runPolicy: 'Always' })
+    await wait(5_000)
+    await until(() => isWriting('web'))
+    expect(guestsOf('web')).toEqual([source])
+  }))

@@ -4,6 +4,7 @@ import { dataReplicas, type StateView } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
 import { isConnected } from './connections.ts'
 import { inSyncWith, replicasWithAllWrites } from './current-replicas.ts'
+import { hasSynced } from './preconditions.ts'
 import { type Obstacle, whyNoCurrentSource, whyNoneCurrent, whyNotCurrent } from './proof.ts'
 import { findSoleCopy } from './sole-copies.ts'
 import { findReplica } from './status.ts'
@@ -99,7 +100,11 @@ function describeMissingPeers(state: StateView, volume: Volume, writer: Replica)
   const missing = dataReplicas(volume)
     .map(({ node }) => node)
     .filter((node) => node !== writer.node && !isConnected(writer, node))
-  if (missing.length === 0) return 'wait for the resync'
+  if (missing.length === 0) {
+    return dataReplicas(volume).some(hasSynced)
+      ? 'wait for the resync'
+      : 'no replica has complete data, so restore a backup and delete the volume'
+  }
 
   const offline = missing.filter((node) => !isOnline(state, node))
   return offline.length > 0

@@ -55,7 +55,12 @@ export function isOutvoted(state: StateView, volume: Volume, node: string): bool
 /** Whether the node reports a loss of quorum when it loses its peers. */
 export function stopsWithoutPeers(state: StateView, volume: Volume, node: string): boolean {
   const soleCopy = volume.status.soleCopies?.find((copy) => copy.node === node)
-  return needsQuorum(state, volume) && (soleCopy?.stage ?? 'Guarded') === 'Guarded'
+  if (soleCopy && soleCopy.stage !== 'Guarded') return false
+
+  // A replica that has left keeps its last setting, whatever the remaining ones require.
+  const { enforcedCopies = 0, phase, replication } = findReplica(volume, node) ?? {}
+  const keptQuorum = phase === 'Deleting' && replication?.quorum !== undefined && enforcedCopies > 1
+  return keptQuorum || needsQuorum(state, volume)
 }
 
 /** Whether the node can add no write to its peers without the replicas that are out of reach. */
