@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest'
 import { fenceIfRequired } from '../overlapping/liveness.ts'
 import { runScenario } from '../scenario.ts'
-import { expectRepaired, nodesOf } from './steps.ts'
+import { expectRepaired, nodesOf, postponeHealing } from './steps.ts'
 
 it.each([1_500, 10_000])(
   'keeps the writes that only the target of a cancelled migration has, when it reboots after %i ms',
@@ -124,4 +124,28 @@ it('restarts a VM of one replica whose target was cut off during its migration',
     await wait(5_000)
     await until(() => isWriting('web'))
     expect(guestsOf('web')).toEqual([source])
+  }))
+
+it('lets the source write again soon after its target has died, beside an outdated replica', () =>
+  runScenario({}, async (scenario) => {
+    const { createVm, faults, host, isWriting, run, until, wait } = scenario
+    await postponeHealing(scenario)
+    const source = await createVm('web', 3)
+    const [target = '', third = ''] = nodesOf(scenario, 'web-root').filter((one) => one !== source)
+    const reconnect = faults.isolate(third)
+    await wait(20_000)
+
+    for (const guest of host(source).vms.guests.values()) guest.isBusy = true
+    await run('MoveVirtualMachine', { name: 'web', toNode: target })
+    await until(() => host(target).vms.guests.size > 0)
+
+    // A write that is in flight keeps the returning replica from resyncing.
+    faults.killAgent(target)
+    scenario.world.replication.dropPackets(source, target)
+    await wait(2_000)
+    faults.powerOff(target)
+    await wait(2_000)
+    reconnect()
+    await wait(5_000)
+    expect(await until(() => isWriting('web'))).toBeLessThan(30_000)
   }))

@@ -301,8 +301,13 @@ export function abandonedAttachment(
   if (attachments.length < 2) return undefined
 
   const vms = [...state.nodeIndex.vmsOf(volume.meta.name)]
-  const hasLeft = (vm: string, node: string): boolean =>
-    state.virtualMachines.get(vm)?.status.node !== node && !mayHoldVm(state, vm, node)
+
+  // A guest that runs on after a failed migration need not wait until the target has removed it.
+  function hasLeft(vm: string, node: string): boolean {
+    const { status } = state.virtualMachines.get(vm) ?? {}
+    const runsElsewhere = status?.phase === 'Running' && status.targetNode === ''
+    return status?.node !== node && (runsElsewhere || !mayHoldVm(state, vm, node))
+  }
 
   const isUnused = (node: string): boolean =>
     expiredAttachment(volume, now)?.node === node ||
