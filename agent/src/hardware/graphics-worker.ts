@@ -3,10 +3,10 @@
  * and exits.
  */
 import { parentPort } from 'node:worker_threads'
-import { graphics } from 'systeminformation'
+import { gpu } from 'systeminformation/linux'
 import type { GraphicsController } from './graphics.ts'
 
-void graphics().then(({ controllers }) => {
+void gpu().then((controllers) => {
   const answer: GraphicsController[] = controllers.map((each) => ({
     busAddress: each.busAddress ?? '',
     vendor: each.vendor ?? '',

@@ -19,11 +19,17 @@ describe('the tools that query GPUs', () => {
     tree.write('/lspci', `#!/bin/sh\ncat <<END\n${listing}\nEND\n`)
     chmodSync(`${tree.root}/lspci`, 0o755)
 
+    // The library runs lspci only for the GPUs in this machine's sysfs, unless it cannot list them.
+    const withoutSysfs = `import fs from 'node:fs/promises'
+      fs.readdir = () => Promise.reject(new Error('no sysfs'))
+      await import('${new URL('./graphics-worker.ts', import.meta.url)}')`
+
+    const worker = new URL(`data:text/javascript,${encodeURIComponent(withoutSysfs)}`)
     const { PATH } = process.env
     process.env.PATH = `${tree.root}:${PATH}`
 
     try {
-      const details = await readGpuDetails(['0000:17:00.0'], { timeoutMs: 60_000 })
+      const details = await readGpuDetails(['0000:17:00.0'], { timeoutMs: 60_000, worker })
       expect(details).toEqual(
         new Map([['0000:17:00.0', { vendor: 'NVIDIA Corporation', model: 'GA102GL [A10]' }]]),
       )
