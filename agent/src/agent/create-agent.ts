@@ -13,6 +13,7 @@ import {
   createKeyedQueue,
   createSteadyClock,
   type LoopStatus,
+  type ReconcileLoop,
   type Rng,
   startReconcileLoop,
 } from '@keelson/shared/runtime'
@@ -162,35 +163,35 @@ export function createAgent(deps: AgentDeps): Agent {
     steady,
   )
 
-  const { diskSpace } = deps
-  const systemDisk = createSystemDisk()
-  const diskWatch =
-    diskSpace &&
-    startReconcileLoop({
-      name: 'system-disk',
+  /** Starts to read a fact of the host periodically, unless this node has no reader for it. */
+  function poll<T>(
+    name: string,
+    periodMs: number,
+    read: (() => Promise<T>) | undefined,
+    note: (value: T) => void,
+  ): ReconcileLoop | undefined {
+    if (!read) return undefined
+
+    return startReconcileLoop({
+      name,
       clock: steady,
       rng,
-      periodMs: DISK_SPACE_MS,
-      pass: async () => systemDisk.noteSpace(await diskSpace()),
-      onError: (err) => log.warn({ err }, 'cannot measure the system disk'),
+      periodMs,
+      pass: async () => note(await read()),
+      onError: (err) => log.warn({ err }, `cannot read the ${name}`),
     })
+  }
+
+  const systemDisk = createSystemDisk()
+  let failedJobs: readonly string[] = []
+  const polls = [
+    poll('disk space', DISK_SPACE_MS, deps.diskSpace, systemDisk.noteSpace),
+    poll('failed jobs', FAILED_JOBS_MS, deps.readFailedJobs, (units) => {
+      failedJobs = units
+    }),
+  ]
 
   const foreignDataQueue = createKeyedQueue(1)
-  const { readFailedJobs } = deps
-  let failedJobs: readonly string[] = []
-  const jobWatch =
-    readFailedJobs &&
-    startReconcileLoop({
-      name: 'failed-jobs',
-      clock: steady,
-      rng,
-      periodMs: FAILED_JOBS_MS,
-      async pass() {
-        failedJobs = await readFailedJobs()
-      },
-      onError: (err) => log.warn({ err }, 'cannot list failed jobs'),
-    })
-
   const content: SessionContent = {
     hello() {
       const { clusterId = '', generation = 0, position } = ledger.current() ?? {}
@@ -304,8 +305,7 @@ export function createAgent(deps: AgentDeps): Agent {
       await Promise.all([
         reconciler.stop(),
         inventory.stop(),
-        diskWatch?.stop(),
-        jobWatch?.stop(),
+        ...polls.map((loop) => loop?.stop()),
         linking,
       ])
     },

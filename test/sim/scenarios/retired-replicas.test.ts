@@ -138,3 +138,20 @@ it("takes back a move's retired source if the target is destroyed and its peer i
     await expectRepaired(scenario)
     expect(completeDisks(scenario)).toEqual([fromNode, peer].sort())
   }))
+
+it('says what a retired replica waits for, if the volume is to be attached on its node', () =>
+  runScenario({}, async (scenario) => {
+    const { attempt, faults, run, until, wait } = scenario
+    const [writer = '', behind = '', leaving = ''] = await startWriter(scenario, 3)
+    faults.cutReplication(behind)
+    await run('RemoveReplica', { volume: 'v', node: leaving })
+    await until(() => kernelOf(scenario, leaving)?.disk === 'Unconfigured')
+    await untilWritten(scenario)
+    await run('DetachVolume', { volume: 'v', node: writer })
+    await wait(3_000)
+
+    expect((await attempt('AttachVolume', { ...ATTACH, node: leaving }))?.details).toEqual([
+      `it keeps its data until the replica on ${behind} is in sync`,
+      `restore the replication link from ${behind} to ${writer}, or use it on ${writer}`,
+    ])
+  }))

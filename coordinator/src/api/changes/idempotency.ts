@@ -35,8 +35,9 @@ type Found = readonly [field: string, item: { readonly meta: ObjectMeta }]
 
 const KEY = /^[!-~]{1,128}$/
 const RESOURCES: readonly AnyResource[] = KINDS.flatMap(({ resource }) => resource ?? [])
-/** Response fields that only comment on a change. A retry leaves them empty. */
+/** Response fields, of any method or of one, that only comment. A retry leaves them empty. */
 const COMMENTS: ReadonlySet<string> = new Set([
+  'RestoreBackup.app',
   'deletedVolumes',
   'deletionPlan',
   'deletions',
@@ -187,10 +188,8 @@ function replay(
   const empty = emptyResponse(method)
 
   const isKnown = (field: string): boolean => {
-    if (COMMENTS.has(field) || (field === 'operation' && empty[field] === '')) return true
-
-    // The operation names the restored app too.
-    if (name === 'RestoreBackup' && field === 'app') return true
+    const isComment = COMMENTS.has(field) || COMMENTS.has(`${name}.${field}`)
+    if (isComment || (field === 'operation' && empty[field] === '')) return true
 
     const isResource = RESOURCES.some(({ message }) => contractOf(message).item === field)
     return isResource && (first !== undefined || name.startsWith('Delete'))

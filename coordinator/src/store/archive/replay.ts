@@ -109,9 +109,11 @@ export async function replayArchives(options: ReplayOptions): Promise<Replay> {
   requireConfirmation(archives, options)
 
   const store = openMemoryStore(disk)
-  const unread = keepers.filter((keeper) => logs.every(({ node }) => node !== keeper))
-  const maybeAhead = unread.filter((node) => mayHaveLaterOrders(state, node))
-  const waitingVolumes = volumesInDoubt(state, maybeAhead)
+  const unread = keepers.filter(
+    (keeper) => logs.every(({ node }) => node !== keeper) && mayHaveLaterOrders(state, keeper),
+  )
+
+  const waitingVolumes = volumesInDoubt(state, unread)
   await recordUnheardNodes(store, history, unread, options)
 
   const counts = {

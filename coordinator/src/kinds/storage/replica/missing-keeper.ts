@@ -24,12 +24,9 @@ import { activeWriters, lacksDisks, withWriter } from './writers.ts'
 /** Yields one transaction at a time. Each must be applied to `state` before the next is taken. */
 export function* missingKeeperWrites(
   state: StateView,
-  archives: Readonly<Record<'keepers' | 'missing', readonly string[]>>,
+  { keepers, missing }: Readonly<Record<'keepers' | 'missing', readonly string[]>>,
   stamp: Stamp,
 ): Generator<readonly Write[]> {
-  const { keepers } = archives
-  const missing = archives.missing.filter((node) => mayHaveLaterOrders(state, node))
-
   const hasReplica = (node: string): boolean =>
     [...state.nodeIndex.volumesOn(node)].some((name) => isReplicated(state.volumes.get(name)!))
 
