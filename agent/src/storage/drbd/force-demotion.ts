@@ -1,7 +1,8 @@
 /** Fails the pending and future I/O of a primary, so that its user can close the device. */
-import { isLinked, type KernelPeer } from '@keelson/shared/model'
+import { isLinked } from '@keelson/shared/model'
 import { adjustResource } from './adjust.ts'
 import type { DrbdContext, ResourceContext } from './context.ts'
+import type { KernelPeer } from './kernel/index.ts'
 import type { ResourceRecord } from './records.ts'
 
 /**
