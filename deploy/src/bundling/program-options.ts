@@ -39,7 +39,12 @@ export const CLI_OPTIONS: ProgramOptions = {
     // grpc-js loads proto-loader only for channelz and ORCA services.
     external: [...NATIVE, '@grpc/proto-loader'],
     plugins: [withoutGeneratedClients, cliArchive],
-    checks: { ineffectiveDynamicImport: false, pluginTimings: false },
+    // Such advice would reach the operator, whose `cluster init` builds the release.
+    checks: {
+      ineffectiveChunkOptimization: false,
+      ineffectiveDynamicImport: false,
+      pluginTimings: false,
+    },
     treeshake: {
       // Otherwise one name from an index.ts would load every file that it re-exports.
       moduleSideEffects: [
