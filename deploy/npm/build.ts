@@ -202,7 +202,7 @@ async function buildPackage(): Promise<void> {
   // Checking types works without it.
   const { dts }: { dts(options: object): Plugin } = await import('rolldown-plugin-dts' as string)
   const external = (id: string, _: unknown, isResolved: boolean) => isResolved && !TYPED.test(id)
-  const plugins = [onlyTypes, dts({ generator: 'oxc', emitDtsOnly: true, tsconfig: false })]
+  const plugins = [onlyTypes, dts({ generator: 'oxc', dtsOnly: true, tsconfig: false })]
   const treeshake = { moduleSideEffects: false }
   await build({ input: { client }, plugins, external, treeshake }, output)
   rmSync(client)
