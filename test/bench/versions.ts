@@ -2,7 +2,7 @@
 import { execFileSync, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync } from 'node:fs'
-import { cp, mkdir, readdir, rm, symlink } from 'node:fs/promises'
+import { cp, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { fileURLToPath } from 'node:url'
@@ -40,7 +40,7 @@ export function isCommit(name: string): boolean {
 }
 
 /**
- * Checks out a commit with today's npm packages. It runs its own benchmarks, which import its
+ * Checks out a commit with its own npm packages. It runs its own benchmarks, which import its
  * internal modules, or today's if it has none. Figures are paired by name, so rename a figure when
  * its method changes.
  */
@@ -60,22 +60,7 @@ export async function checkOut(commit: string): Promise<TemporaryDirectory> {
     }
   }
 
-  const [from, to] = [ROOT, directory.path].map((tree) => join(tree, 'node_modules')) as [
-    string,
-    string,
-  ]
-
-  await mkdir(to)
-
-  // Its own packages are links to the rooms beside them; caches are not shared.
-  for (const name of await readdir(from)) {
-    if (name === '@keelson') {
-      await cp(join(from, name), join(to, name), { recursive: true, verbatimSymlinks: true })
-    } else if (name === '.bin' || name === '.package-lock.json' || !name.startsWith('.')) {
-      await symlink(join(from, name), join(to, name))
-    }
-  }
-
+  execFileSync('make', ['-C', directory.path, 'install'], { stdio: ['ignore', 2, 2] })
   return directory
 }
 
