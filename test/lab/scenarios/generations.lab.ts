@@ -107,3 +107,47 @@ it('resyncs such a peer before it ends the attachment', async () => {
   await endStall()
   await storage.expectEqualBytes('gap')
 })
+
+it('keeps a diskless writer from a replica that caught up, and then missed its writes', async ({
+  skip,
+}) => {
+  const version = await host('n1').ok('cat /sys/module/drbd/version')
+  skip(/^9\.3\.[0-3]\b/.test(version), `DRBD ${version} omits this generation`)
+
+  await keelson('class create remote --replicas 2 --access remote')
+  await keelson('volume create far --size 16MiB --class remote --pool fast --node n2 --node n3')
+  await cluster.untilVolume('far', isEqual)
+  await keelson('volume attach far --node n1')
+
+  const write = (block: number): string =>
+    `dd if=/dev/urandom of=/run/keelson/volumes/far bs=4K count=1 seek=${block} oflag=direct`
+
+  const untilLost = (node: string, peer: string) =>
+    host(node).waitFor(`drbdsetup status far | grep -q "${peer} connection:Connecting"`)
+
+  lab.cut('n1', 'n3')
+  await host('n1').ok(write(0))
+
+  // Without the writer, n2 resyncs n3.
+  lab.cut('n1', 'n2')
+  await untilLost('n2', 'n1')
+  await host('n3').waitFor('drbdsetup status far | grep -q " disk:UpToDate"')
+  lab.cut('n2', 'n3')
+  await untilLost('n2', 'n3')
+
+  lab.heal('n1', 'n2')
+  await host('n1').ok(write(1))
+
+  lab.cut('n1', 'n2')
+  await untilLost('n1', 'n2')
+  lab.heal('n1', 'n3')
+  const writing = host('n1').ok(write(2))
+  expect(await Promise.race([writing, delay(30_000, 'frozen')])).toBe('frozen')
+
+  lab.heal('n1', 'n2')
+  lab.heal('n2', 'n3')
+  await writing
+  await keelson('volume detach far')
+  await cluster.untilVolume('far', isRedundant)
+  await storage.expectEqualBytes('far')
+})
