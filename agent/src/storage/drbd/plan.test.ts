@@ -153,14 +153,14 @@ describe('the DRBD step planner', () => {
     [
       'Primary Inconsistent; Connecting; Connected SyncTarget Secondary UpToDate',
       { peers: TWO_PEERS },
-      'detach',
+      undefined,
     ],
     ['Primary Diskless; Connecting; Connecting', { peers: TWO_PEERS }, undefined],
     ['Primary Diskless; Connecting; StandAlone', { peers: TWO_PEERS }, 'connect'],
     [
       'Primary Diskless; Connecting; Connected Established Secondary UpToDate',
       { peers: TWO_PEERS },
-      undefined,
+      'attach',
     ],
     [`Primary Diskless; ${SOURCE}; ${peerWith('UpToDate')}`, { peers: TWO_PEERS }, 'attach'],
     [

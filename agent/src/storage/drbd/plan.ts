@@ -185,7 +185,7 @@ function planYield({ isDue }: ResourcePlanInput): PendingResourceStep | undefine
 
 function planDetach({ config, kernel }: ResourcePlanInput): PendingResourceStep | undefined {
   if (mayResyncFromStalePeer(config, kernel)) {
-    return { step: 'detach', text: 'has lost a peer during its resync' }
+    return { step: 'detach', text: 'has lost the source of its resync' }
   }
 
   if (sharesSyncSource(kernel)) return { step: 'detach', text: 'resyncs while a peer does' }

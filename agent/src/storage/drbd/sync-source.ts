@@ -1,6 +1,6 @@
 /**
- * Decides when a primary may resync its own disk: only while it reaches all of its data peers, and
- * none needs a resync too. At other times its disk stays detached, and it uses its peers' data. Pure.
+ * Decides when a primary may resync its own disk: only while it has a source, and no peer needs a
+ * resync too. At other times its disk stays detached, and it uses its peers' data. Pure.
  */
 import { isLinked } from '@keelson/shared/model'
 import type { ResourceConfig } from './driver.ts'
@@ -10,8 +10,8 @@ import type { ResourceRecord } from './records.ts'
 const BEHIND: ReadonlySet<string> = new Set(['Consistent', 'Inconsistent', 'Outdated'])
 
 /**
- * Whether a primary's Inconsistent disk could meet a stale peer, because one is absent. DRBD would
- * read and resync that old data, even beside a current source, and go on writing. The disk must be
+ * Whether a primary's Inconsistent disk has lost its sync source, and could resync from a stale
+ * peer that connects next. DRBD would accept that old data and go on writing. The disk must then be
  * detached, because a diskless primary refuses data that is older than its own writes.
  */
 export function mayResyncFromStalePeer(
@@ -22,7 +22,7 @@ export function mayResyncFromStalePeer(
   const dataPeers = config.replication.peers.filter(({ role }) => role === 'Diskful')
   if (dataPeers.length < 2) return false
 
-  return kernel?.device?.disk === 'Inconsistent' && lacksSafeSource(kernel)
+  return kernel?.device?.disk === 'Inconsistent' && isPrimaryWithoutSource(kernel)
 }
 
 /**
@@ -47,7 +47,7 @@ export function awaitsSyncSource(
 ): boolean {
   if (!record?.lacksOwnData) return false
   if (kernel?.role !== 'Primary' || kernel.device?.disk !== 'Diskless') return false
-  if (lacksSafeSource(kernel)) return true
+  if (isPrimaryWithoutSource(kernel)) return true
 
   // Even beside an UpToDate peer, DRBD may pick one that is behind as the source, and then stall
   // when that peer resyncs.
@@ -76,9 +76,8 @@ export function newDiskFields(kernel: KernelResource | undefined): Partial<Resou
   return { origin: 'Created', ...(kernel?.role === 'Primary' && { lacksOwnData: true }) }
 }
 
-function lacksSafeSource(kernel: KernelResource): boolean {
-  const isPeerAbsent = kernel.peers.some((peer) => !peer.isClient && !isLinked(peer))
-  return kernel.role === 'Primary' && (isPeerAbsent || !linkedDisks(kernel).includes('UpToDate'))
+function isPrimaryWithoutSource(kernel: KernelResource): boolean {
+  return kernel.role === 'Primary' && !linkedDisks(kernel).includes('UpToDate')
 }
 
 function linkedDisks({ peers }: KernelResource): readonly string[] {

@@ -487,7 +487,7 @@ function diskfulStatusOf(
   if (state.disk === 'Diskless' && state.role === 'Primary' && state.lacksOwnData) {
     return {
       phase: 'Pending',
-      message: 'its resync waits for its peers to be connected and UpToDate',
+      message: 'its resync waits for its peers to be UpToDate',
     }
   }
 
