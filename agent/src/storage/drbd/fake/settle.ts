@@ -362,13 +362,8 @@ export function dropLink(fabric: Fabric, group: ReplicaGroup, link: Link): void 
   for (const end of link.ends) {
     if (!end.primary) continue
 
-    const cutOff = peerOf(link, end)
-
-    // Since 9.2.20 and 9.3.4, even the loss of its last data peer makes a generation due. The
-    // absent peers may catch up meanwhile, and would otherwise miss its next writes unnoticed.
-    if (link.up && !end.volume && isUpToDate(cutOff)) end.missed.clear()
-
     // The primary's peers may each have received different parts of its last writes.
+    const cutOff = peerOf(link, end)
     for (const other of activeLinks(group, cutOff)) {
       // If the cut-off node is a primary too, it would become the sync source. It must not for a
       // peer that still gets the writes of `end`: that would clear the marks of writes it lacks.
