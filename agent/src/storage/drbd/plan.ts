@@ -151,7 +151,9 @@ function planQuorum(input: ResourcePlanInput): PendingResourceStep | undefined {
   const setting = quorumSettingNow(input)
 
   // The text names the setting, because the executor delays a step that repeats the last one.
-  if (record.quorum !== setting) return { step: 'setQuorum', text: `needs the quorum ${setting}` }
+  if (record.quorum !== setting) {
+    return { step: 'setQuorum', text: `needs quorum ${setting === QUORUM_OFF ? 'off' : setting}` }
+  }
 
   const mayResume = setting === QUORUM_OFF && kernel.device.disk === 'UpToDate'
   if (mayResume && isFrozenByFencing(kernel)) return { step: 'setQuorum', text: 'is still frozen' }

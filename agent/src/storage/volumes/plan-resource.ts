@@ -485,10 +485,7 @@ function diskfulStatusOf(
 
   // The agent itself detaches the disk of a primary that cannot resync safely.
   if (state.disk === 'Diskless' && state.role === 'Primary' && state.lacksOwnData) {
-    return {
-      phase: 'Pending',
-      message: 'its resync waits for its peers to be UpToDate',
-    }
+    return { phase: 'Pending', message: 'its resync waits for its peers to be UpToDate' }
   }
 
   if (state.disk === 'Failed' || state.disk === 'Diskless') {

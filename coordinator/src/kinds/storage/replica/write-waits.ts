@@ -103,7 +103,7 @@ function describeMissingPeers(state: StateView, volume: Volume, writer: Replica)
   if (missing.length === 0) {
     return dataReplicas(volume).some(hasSynced)
       ? 'wait for the resync'
-      : 'no replica has complete data, so restore a backup and delete the volume'
+      : 'no replica reports complete data; if none returns, restore a backup'
   }
 
   const offline = missing.filter((node) => !isOnline(state, node))
