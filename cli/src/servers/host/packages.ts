@@ -1,4 +1,5 @@
 /** Installs Debian packages on a server, in a way that survives an interrupted CLI. */
+import { refusePrecondition } from '@keelson/shared/errors'
 import type { RemoteHost } from '@keelson/shared/exec'
 
 /** Units that Debian starts on installation, but whose programs Keelson runs itself. */
@@ -34,17 +35,31 @@ export async function ensurePackages(
   await aptInstall(host, missing, onLine)
 }
 
-/**
- * Installs libatomic, which Node.js needs and a minimal Debian lacks. On a system without APT, the
- * test run of the program names the missing library.
- */
+/** Installs the packages that Node.js needs. */
 export async function ensureNodeLibraries(host: RemoteHost): Promise<void> {
+  const missing = await findMissingNodeLibraries(host)
+  if (missing.length > 0) await aptInstall(host, missing)
+}
+
+/** Raises FAILED_PRECONDITION if `ensureNodeLibraries` would install a package. */
+export async function requireNodeLibraries(host: RemoteHost): Promise<void> {
+  const missing = (await findMissingNodeLibraries(host)).join(' ')
+  if (missing === '') return
+
+  refusePrecondition(
+    `the check needs the package ${missing}, and a dry run installs nothing`,
+    `install it with: apt-get install ${missing}`,
+  )
+}
+
+/** A minimal Debian lacks libatomic. Without APT, the test run of the program names the library. */
+async function findMissingNodeLibraries(host: RemoteHost): Promise<readonly string[]> {
   const state = await host.run(
     `/sbin/ldconfig -p | grep -F libatomic.so.1 >/dev/null || ! command -v apt-get >/dev/null ||
       echo missing`,
   )
 
-  if (state.trim() === 'missing') await aptInstall(host, ['libatomic1'])
+  return state.trim() === 'missing' ? ['libatomic1'] : []
 }
 
 /**

@@ -17,11 +17,13 @@ import {
   findRelease,
   findRestoreTargets,
   installStateBackups,
+  naming,
   type RestoreInput,
   type RestoreServer,
   type RestoreSteps,
   type RestoreTargets,
   recordNode,
+  requireNodeLibraries,
   restoreControlPlane,
   runOn,
   runRestoreProgram,
@@ -65,6 +67,10 @@ export async function restoreCluster(session: Session, request: RestoreRequest):
 
   session.progress.show('checking the archives and the backup')
   const release = install?.servers.includes(targets.writer) ? install.release : undefined
+  if (release && request.dryRun) {
+    await naming(targets.writer.name, requireNodeLibraries(targets.writer.host))
+  }
+
   const planned = await runRestoreProgram(targets, await readInput(), { dryRun: true, release })
   requireOneCluster(named, planned)
   if (targets.store === 'NoQuorum') await requireLostEtcd(session, targets, planned, request)
