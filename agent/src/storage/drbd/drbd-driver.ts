@@ -142,7 +142,7 @@ export async function createDrbdDriver(options: DrbdDriverOptions): Promise<Repl
     files,
     records,
     watch,
-    attempts: createRetryTracker(clock, options.rng ?? systemRng),
+    attempts: createRetryTracker(clock, options.rng ?? systemRng, options.onChange),
     reconnecting: new Set(),
     bringUp: createBringUp(clock, tools, files),
     warn,
@@ -221,6 +221,7 @@ function assembleDriver(
 
       // A background task could otherwise bring up a resource that is taken down later.
       await Promise.all([dualPrimaryExpiry.stop(), stopRecovery(), suspensions.end(), gate?.stop()])
+      context.attempts.stop()
       await watch.stop()
     },
   }

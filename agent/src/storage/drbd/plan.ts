@@ -149,8 +149,6 @@ function planQuorum(input: ResourcePlanInput): PendingResourceStep | undefined {
   if (record === undefined || kernel?.device === undefined) return undefined
 
   const setting = quorumSettingNow(input)
-
-  // The text names the setting, because the executor delays a step that repeats the last one.
   if (record.quorum !== setting) {
     return { step: 'setQuorum', text: `needs quorum ${setting === QUORUM_OFF ? 'off' : setting}` }
   }

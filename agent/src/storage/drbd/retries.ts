@@ -3,8 +3,8 @@ import {
   type BackoffOptions,
   backoffMs,
   type Clock,
-  createSteadyClock,
   type Rng,
+  type Timer,
 } from '@keelson/shared/runtime'
 
 /** Tracks a separate backoff for each key. */
@@ -14,6 +14,8 @@ export interface RetryTracker {
   recordAttempt(key: string, longestMs?: number): void
   /** Resets the backoff. */
   forget(key: string): void
+  /** Cancels the notifications that are still to come. */
+  stop(): void
 }
 
 const BACKOFF: BackoffOptions = { initialMs: 4_000, maximumMs: 10 * 60_000 }
@@ -21,18 +23,34 @@ const BACKOFF: BackoffOptions = { initialMs: 4_000, maximumMs: 10 * 60_000 }
 /**
  * Creates a tracker of retry delays by key. `recordAttempt` assumes that the attempt will fail, and
  * starts a backoff that grows with each attempt. `isDue` says whether that backoff has ended. After
- * a success, the caller calls `forget` to reset it.
+ * a success, the caller calls `forget` to reset it. `onDue` is called at the end of each backoff,
+ * because no kernel event announces that.
  */
-export function createRetryTracker(wallClock: Clock, rng: Rng): RetryTracker {
-  const clock = createSteadyClock(wallClock)
-  const attempts = new Map<string, { readonly failures: number; readonly nextAt: number }>()
+export function createRetryTracker(clock: Clock, rng: Rng, onDue?: () => void): RetryTracker {
+  const attempts = new Map<string, { readonly failures: number; backoff: Timer | undefined }>()
+
+  function forget(key: string): void {
+    attempts.get(key)?.backoff?.cancel()
+    attempts.delete(key)
+  }
+
   return {
-    isDue: (key) => (attempts.get(key)?.nextAt ?? 0) <= clock.now(),
+    isDue: (key) => attempts.get(key)?.backoff === undefined,
     recordAttempt(key, longestMs = BACKOFF.maximumMs) {
       const failures = (attempts.get(key)?.failures ?? 0) + 1
+      forget(key)
+
       const delayMs = backoffMs(failures, { ...BACKOFF, maximumMs: longestMs }, rng)
-      attempts.set(key, { failures, nextAt: clock.now() + delayMs })
+      const backoff = clock.after(delayMs, () => {
+        attempts.set(key, { failures, backoff: undefined })
+        onDue?.()
+      })
+
+      attempts.set(key, { failures, backoff })
     },
-    forget: (key) => void attempts.delete(key),
+    forget,
+    stop() {
+      for (const key of attempts.keys()) forget(key)
+    },
   }
 }

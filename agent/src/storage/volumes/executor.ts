@@ -221,14 +221,13 @@ export function createExecutor(options: ExecutorOptions): Executor {
     offer(steps, keep) {
       if (stopped) return
 
-      // Forget the failures of items that no longer need a step, unless the caller keeps them.
+      // Forget the outcomes of items that no longer need a step, unless the caller keeps them. A
+      // step that had its effect is then not delayed when it is needed again.
       const items = new Set(steps.map(({ item }) => item))
-      for (const item of failed.keys()) {
-        if (!items.has(item) && !keep?.has(item) && !running.has(item)) failed.delete(item)
-      }
-
-      for (const [item, { at }] of recentSuccesses) {
-        if (clock.now() - at >= REPEAT_DELAY_MS) recentSuccesses.delete(item)
+      for (const outcomes of [failed, recentSuccesses]) {
+        for (const item of outcomes.keys()) {
+          if (!items.has(item) && !keep?.has(item) && !running.has(item)) outcomes.delete(item)
+        }
       }
 
       // Start every step that can run, and count those still waiting for their first attempt.

@@ -49,7 +49,9 @@ export function createFakeDriver(
 ): ReplicationDriver {
   const { onChange } = options
   const { profile, clock, rng } = fabric
-  const attempts = createRetryTracker(clock, rng)
+  const attempts = createRetryTracker(clock, rng, () => {
+    if (onChange && kernel.watchers.has(onChange)) onChange()
+  })
   if (onChange) kernel.watchers.add(onChange)
 
   async function call<R>(callInfo: FakeReplicationCall, effect: () => R | Promise<R>): Promise<R> {
@@ -113,6 +115,7 @@ export function createFakeDriver(
       return { resume }
     },
     async stop() {
+      attempts.stop()
       if (onChange) kernel.watchers.delete(onChange)
     },
   }
