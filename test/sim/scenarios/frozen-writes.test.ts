@@ -84,3 +84,24 @@ it('lets a pair of DRBD 8.4 go on without a second primary that dies before its 
     expect(await untilWritten(scenario)).toBeLessThan(15_000)
     await expectRepaired(scenario)
   }))
+
+it('keeps the frozen source of a migration primary when it meets the third replica first', () =>
+  runScenario({}, async (scenario) => {
+    const { createVm, faults, host, run, until, wait } = scenario
+    const source = await createVm('web', 3)
+    const [target = '', third = ''] = nodesOf(scenario, 'web-root').filter((one) => one !== source)
+    await run('MoveVirtualMachine', { name: 'web', toNode: target })
+    await until(() => kernelOf(scenario, target)?.role === 'Primary', 10)
+
+    // The guest's write reaches only its own disk.
+    faults.stopCoordinator()
+    faults.killAgent(source)
+    void scenario.world.journal.write(findDevice(host(source), 'web-root')!)
+    faults.cutLink(source, target)
+    const reachThird = faults.cutLink(source, third)
+    reachThird()
+    await wait(3_000)
+
+    expect(kernelOf(scenario, source)?.role).toBe('Primary')
+    await expectRepaired(scenario)
+  }))

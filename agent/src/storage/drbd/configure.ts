@@ -7,6 +7,7 @@ import { repairConfigLinks } from './config-links.ts'
 import { type DrbdContext, drbdadm, type ResourceContext, renderDesiredConfig } from './context.ts'
 import { checkMetadata, isAttached, relocateMetadata } from './create-metadata.ts'
 import { limitDiscards } from './discards.ts'
+import { disconnectPeers } from './disconnect.ts'
 import type { ResourceConfig } from './driver.ts'
 import { failIo } from './force-demotion.ts'
 import { requireClosed, rethrowWithHolders } from './in-use.ts'
@@ -177,8 +178,7 @@ async function disconnectMovedPeers(
     if (hasDropped(kernel(), nodeId)) continue
 
     if (context.profile.kind === 'Full') {
-      const args = ['disconnect', config.name, String(nodeId), '--force=yes']
-      await context.tools.setup(args, { signal })
+      await disconnectPeers(context.tools, config.name, [{ nodeId }], signal)
     } else {
       await drbdadm(resource, 'disconnect', '--force')
     }

@@ -2,7 +2,8 @@
 import { isLinked } from '@keelson/shared/model'
 import { adjustResource } from './adjust.ts'
 import type { DrbdContext, ResourceContext } from './context.ts'
-import type { KernelPeer } from './kernel/index.ts'
+import { disconnectPeers } from './disconnect.ts'
+import { activePeersOf, type KernelPeer } from './kernel/index.ts'
 import type { ResourceRecord } from './records.ts'
 
 /**
@@ -10,11 +11,13 @@ import type { ResourceRecord } from './records.ts'
  * closed and demoted.
  */
 export async function failIo(
-  { profile, tools }: Pick<DrbdContext, 'profile' | 'tools'>,
-  { minor, name }: Pick<ResourceRecord, 'minor' | 'name'>,
+  context: DrbdContext,
+  { minor, name, uid }: Pick<ResourceRecord, 'minor' | 'name' | 'uid'>,
   signal: AbortSignal | undefined,
 ): Promise<void> {
+  const { profile, tools } = context
   if (profile.kind === 'Full') {
+    await shutOutLostPeers(context, uid, signal)
     await tools.setup(['secondary', name, '--force=yes'], { signal })
     return
   }
@@ -26,6 +29,21 @@ export async function failIo(
   await tools.setup(['resume-io', String(minor)], { signal })
 }
 
+/** No lost peer may return between the demotion and `renewLostConnections`, even after a crash. */
+async function shutOutLostPeers(
+  { records, tools, watch }: DrbdContext,
+  uid: string,
+  signal: AbortSignal | undefined,
+): Promise<void> {
+  const record = records.get(uid)
+  if (!record?.hasMetadata) return
+
+  await records.save({ ...record, wasIsolated: true })
+
+  const lostPeers = activePeersOf(watch.find(record.name)).filter(isLost)
+  await disconnectPeers(tools, record.name, lostPeers, signal)
+}
+
 /**
  * Recreates the lost connections of a demoted DRBD 9 node, as a restart would. Its failed writes
  * are on its disk alone. On an old connection DRBD would drop their out-of-sync marks, unless
@@ -33,7 +51,7 @@ export async function failIo(
  */
 export async function renewLostConnections(resource: ResourceContext): Promise<void> {
   const { config, kernel } = resource
-  const lostPeers = kernel()?.peers.filter((peer) => !peer.isClient && !isLinked(peer)) ?? []
+  const lostPeers = kernel()?.peers.filter(isLost) ?? []
   if (config.disk !== undefined && lostPeers.length > 0) await renew(resource, lostPeers)
 
   await resource.remember({ wasIsolated: false })
@@ -43,12 +61,15 @@ async function renew(
   { config, context, signal }: ResourceContext,
   peers: readonly KernelPeer[],
 ): Promise<void> {
+  await disconnectPeers(context.tools, config.name, peers, signal)
+
   for (const { nodeId } of peers) {
-    await context.tools.setup(['disconnect', config.name, String(nodeId), '--force=yes'], {
-      signal,
-    })
     await context.tools.setup(['del-peer', config.name, String(nodeId)], { signal })
   }
 
   await adjustResource(context, config.name, signal)
+}
+
+function isLost(peer: KernelPeer): boolean {
+  return !peer.isClient && !isLinked(peer)
 }

@@ -8,6 +8,7 @@
 import { isLinked } from '@keelson/shared/model'
 import { awaitPeers } from './configure.ts'
 import type { DrbdContext, ResourceContext } from './context.ts'
+import { disconnectPeers } from './disconnect.ts'
 import { findDisputedPeer } from './kernel/index.ts'
 
 /**
@@ -52,7 +53,7 @@ export async function reconnect(
   const isDrbd9 = profile.kind === 'Full'
   // On DRBD 9, drop only this peer's connection, so that the others keep quorum. Use force, because
   // a stuck peer may not answer a graceful disconnect.
-  if (isDrbd9) await tools.setup(['disconnect', name, String(nodeId), '--force=yes'])
+  if (isDrbd9) await disconnectPeers(tools, name, [{ nodeId }])
   else await tools.adm(files.pathOf(name), ['disconnect', name])
 
   await whileDisconnected?.()

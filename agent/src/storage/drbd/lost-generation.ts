@@ -8,6 +8,7 @@
 
 import { isLinked } from '@keelson/shared/model'
 import type { ResourceContext } from './context.ts'
+import { disconnectPeers } from './disconnect.ts'
 import { reconnect } from './handshake.ts'
 import type { KernelPeer, KernelResource } from './kernel/index.ts'
 
@@ -38,12 +39,7 @@ export async function ensureGeneration(resource: ResourceContext): Promise<void>
   if (!kernel || (await findAbsentEqualPeers(resource, kernel)).length === 0) return
 
   // DRBD accepts the command only without connections. The planner restores them.
-  for (const { nodeId } of kernel.peers.filter(isLinked)) {
-    await context.tools.setup(['disconnect', config.name, String(nodeId), '--force=yes'], {
-      signal,
-    })
-  }
-
+  await disconnectPeers(context.tools, config.name, kernel.peers.filter(isLinked), signal)
   await begin(resource)
 }
 

@@ -132,6 +132,15 @@ const REPLICATE_DURING_RESYNC: Options = { 'resync-without-replication': 'no' }
 /** After a failover, the old primary steps down when it meets newer data, even with no agent. */
 const DEMOTE_STALE_PRIMARY: Options = { 'on-suspended-primary-outdated': 'force-secondary' }
 
+/**
+ * Whether DRBD may demote a frozen primary. It also does that on meeting a peer of a second primary
+ * that has written nothing. The next peer to return would then be in the same data generation, and
+ * the failed writes would stay on one disk. The agent's own demotion prevents that.
+ */
+export function mayDemoteItself({ replication }: ResourceConfig, profile: DrbdProfile): boolean {
+  return profile.canForceSecondary && !replication.hasSecondPrimary
+}
+
 /** What DRBD does with I/O while it reaches no data. */
 export function noDataPolicyOf(config: ResourceConfig): string {
   return config.replication.options['options.on-no-data-accessible'] ?? outagePolicyOf(config)
@@ -157,8 +166,7 @@ function optionsOf(config: ResourceConfig, context: RenderContext): Record<Optio
   return {
     options: {
       'on-no-data-accessible': noDataPolicyOf(config),
-      // After a failover, let DRBD itself demote the old primary when it sees newer data.
-      ...(context.profile.canForceSecondary && DEMOTE_STALE_PRIMARY),
+      ...(mayDemoteItself(config, context.profile) && DEMOTE_STALE_PRIMARY),
       ...userOptions.options,
       ...(isDrbd9 ? drbd9Options : {}),
     },

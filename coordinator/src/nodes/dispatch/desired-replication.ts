@@ -17,6 +17,7 @@ import {
 } from '@keelson/shared/model'
 import { pairSecret } from '@keelson/shared/pki'
 import {
+  activeWriters,
   isReplaced,
   mayResetReplica,
   readsAsZeros,
@@ -56,6 +57,7 @@ export function desiredReplication(
   const shared = attachments.find(({ expiresAt }) => expiresAt !== undefined)?.expiresAt
   const forced = attachments.find((one) => one.node === replica.node && one.overridesQuorum)
   const writer = volume.status.writers?.find(({ node }) => node === replica.node)
+  const hasSecondPrimary = writer && (shared !== undefined || activeWriters(volume).length > 1)
   const copies = requiredCopies(state, volume, replica.node)
   return {
     address: own.address,
@@ -74,6 +76,7 @@ export function desiredReplication(
     ...(firstSync && { firstSync }),
     primary: !parked && writer?.stage === 'Attached',
     ...(shared !== undefined && { twoPrimariesUntil: shared }),
+    ...(hasSecondPrimary && { hasSecondPrimary }),
     syncPaused: isCopyHeld(volume, replica),
     parked,
     verifyToken: isDiskful(replica) && verification ? tokenOf(verification) : '',

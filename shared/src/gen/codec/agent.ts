@@ -226,6 +226,7 @@ export const desiredReplicationCodec = to.record<pb.DesiredReplication, model.De
   clearOutdated: to.optional(to.bool),
   copies: to.optional(to.number),
   mayReset: to.optional(to.bool),
+  hasSecondPrimary: to.optional(to.bool),
 })
 
 export const desiredReplicaCodec = to.record<pb.DesiredReplica, model.DesiredReplica>({

@@ -419,6 +419,11 @@ export interface DesiredReplication {
    * unrelated, the node may erase its metadata for a full resync.
    */
   readonly mayReset?: boolean
+  /**
+   * Another node may be primary beside this one, as during a live migration and until its other
+   * end has stepped down. DRBD must then not demote this node by itself.
+   */
+  readonly hasSecondPrimary?: boolean
 }
 
 /** One replica on the host. */

@@ -77,8 +77,8 @@ export interface Member {
   isUnproven: boolean
   /** Replicas that have connected since the connections were created. */
   readonly met: Set<Member>
-  /** A forced demotion has failed writes that are on its disk, in its present generation. */
-  hasFailedWrites: boolean
+  /** The generation in which a forced demotion has failed writes that are on its disk. */
+  failedWritesIn: string | undefined
   /** The data generations that the node has seen superseded while it lacked its own data. */
   readonly superseded: Set<string>
   /** Nodes that were reachable, directly or through others, after the last change. */

@@ -5,6 +5,7 @@
 import { assert, KeelsonError } from '@keelson/shared/errors'
 import { type DesiredPeer, isRefusedPeer } from '@keelson/shared/model'
 import { QUORUM_OFF } from '../quorum-setting.ts'
+import { mayDemoteItself } from '../render.ts'
 import { freezeAtLoss, resendFrozenWrites, thawAtConnect, usesFencing } from './fencing.ts'
 import { compareGenerations, type FakeMetadata } from './metadata.ts'
 import { updateQuorum } from './quorum.ts'
@@ -172,14 +173,23 @@ function isStalePrimary(group: ReplicaGroup, member: Member, peer: Member): bool
 
 /** Demotes a primary although it is open. Its pending writes fail. */
 export function forceSecondary(group: ReplicaGroup, member: Member): void {
-  member.hasFailedWrites ||= [...group.writes].some(
+  const hasStoredWrites = [...group.writes].some(
     ({ applied, primary }) => primary === member && applied.has(member),
   )
+  if (hasStoredWrites) member.failedWritesIn = attachedMetadataOf(member)?.generation
 
   failWrites(group, member, new KeelsonError('UNAVAILABLE', 'input/output error: forced demotion'))
   member.primary = false
   member.failsIo = member.open
   member.missed.clear()
+  resyncAfterDemotion(group)
+}
+
+/** A peer that was partitioned only from the former primary can now resync from the others. */
+export function resyncAfterDemotion(group: ReplicaGroup): void {
+  for (const link of group.links) {
+    if (link.up) runSyncHandshake(group, link, { isNewLink: false })
+  }
 }
 
 /** The entry for `other` among the peers of `member`; undefined if the configurations disagree. */
@@ -231,13 +241,15 @@ function beginLink(fabric: Fabric, group: ReplicaGroup, a: Member, b: Member): L
 function shakeHands(fabric: Fabric, group: ReplicaGroup, link: Link): void {
   link.timer = undefined
 
-  for (const end of link.ends) {
-    if (isStalePrimary(group, end, peerOf(link, end))) forceSecondary(group, end)
+  const isStale = (end: Member): boolean => isStalePrimary(group, end, peerOf(link, end))
+  const willingEnds = link.ends.filter(({ config }) => mayDemoteItself(config, fabric.profile))
+  for (const end of willingEnds) {
+    if (isStale(end)) forceSecondary(group, end)
   }
 
   // DRBD refuses such a link, and demotes a suspended primary, so that a later try can succeed.
-  if (joinsPrimariesIndirectly(group, ...link.ends)) {
-    const suspended = link.ends.filter(
+  if (link.ends.some(isStale) || joinsPrimariesIndirectly(group, ...link.ends)) {
+    const suspended = willingEnds.filter(
       (end) => end.primary && ioSuspendReasons(group, end).length > 0,
     )
 
@@ -279,15 +291,18 @@ function shakeHands(fabric: Fabric, group: ReplicaGroup, link: Link): void {
  * Unless a new primary has written, a former primary's failed writes so stay on one disk.
  */
 function overlookFailedWrites(link: Link): void {
-  const former = link.ends.find(({ hasFailedWrites }) => hasFailedWrites)
-  if (!former || !link.ends.every(isUpToDate)) return
+  if (!link.ends.every(isUpToDate)) return
+
+  const former = link.ends.find((end) => end.failedWritesIn === attachedMetadataOf(end)!.generation)
+  if (!former) return
 
   const peer = peerOf(link, former)
   const [own, other] = [attachedMetadataOf(former)!, attachedMetadataOf(peer)!]
   if (!former.met.has(peer) || compareGenerations(own, other) !== 'equal') return
 
-  own.dirt.delete(nodeOf(peer))
-  other.dirt.delete(nodeOf(former))
+  // The marks of a running primary stand for the frozen writes that DRBD resends.
+  if (!former.primary) own.dirt.delete(nodeOf(peer))
+  if (!peer.primary) other.dirt.delete(nodeOf(former))
 }
 
 /**

@@ -53,6 +53,7 @@ import {
   forceSecondary,
   reconnectAtOnce,
   removeMember,
+  resyncAfterDemotion,
   settleReplicaGroup,
 } from './settle.ts'
 import { beginVerify, runSyncHandshake } from './sync.ts'
@@ -280,7 +281,7 @@ function configure(resource: FakeResourceContext): boolean {
       isFrozen: false,
       isUnproven: false,
       met: new Set(),
-      hasFailedWrites: false,
+      failedWritesIn: undefined,
       superseded: new Set(),
       pausedPeers: new Set(),
       standAlone: new Set(),
@@ -469,12 +470,7 @@ function applyRole(
   // After a role change, the first write that a peer misses begins a new data generation again.
   member.missed.clear()
 
-  // A peer that was partitioned only from this primary can now resync from the others.
-  if (!primary) {
-    for (const link of group.links) {
-      if (link.up) runSyncHandshake(group, link, { isNewLink: false })
-    }
-  }
+  if (!primary) resyncAfterDemotion(group)
 
   settleReplicaGroup(fabric, group)
 }

@@ -340,7 +340,6 @@ function finishSync(group: ReplicaGroup, link: Link): void {
 
   to.ancestors.clear()
   for (const ancestor of from.ancestors) to.ancestors.add(ancestor)
-  target.hasFailedWrites &&= to.generation === from.generation
   to.generation = from.generation
   to.newestWrite = from.newestWrite
   to.state = from.state
