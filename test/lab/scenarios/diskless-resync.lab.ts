@@ -77,9 +77,9 @@ it('lets the writer write to every block while a thin resync is paused', async (
   await storage.expectEqualBytes('paused')
 })
 
-it("resyncs a writer's new disk after a stale replica that returns meanwhile", async () => {
+it("keeps a stale replica away from a writer until the writer's new disk has synced", async () => {
   const { cluster, keelson, lab } = storage
-  const { stale, writer } = await attachDiskless('shared', '48MiB')
+  const { source, stale, writer } = await attachDiskless('shared', '48MiB')
   const stopAppending = startAppending(writer, 'shared')
 
   // On an emulated CPU, DRBD's attach can hang until the peers reconnect. They may then need a
@@ -92,10 +92,15 @@ it("resyncs a writer's new disk after a stale replica that returns meanwhile", a
   await writer.waitFor('drbdsetup status shared | grep replication:PausedSyncT')
 
   isolate(lab, stale)
-  await write(writer, 'shared', 'on one replica')
-  rejoin(lab, stale)
-  await writer.waitFor('drbdsetup status shared | grep " disk:Diskless"')
+  const sum = await write(writer, 'shared', 'on one replica')
 
+  // The replica returns as UpToDate, because it cannot reach the source.
+  lab.heal(writer.name, stale)
+  await writer.ok('sleep 10')
+  expect(await writer.ok('drbdsetup status shared')).toContain(`${stale} connection:Connecting`)
+  expect(await readSum(writer, 'shared')).toBe(sum)
+
+  lab.heal(source, stale)
   await keelson('volume sync resume shared')
   await cluster.untilVolume('shared', isEqual)
   await stopAppending()

@@ -4,6 +4,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest'
 import type { LabCluster } from '../cluster.ts'
 import type { Lab } from '../index.ts'
 import { BLOCK, writePastOutdatedPeer } from './outdated-peer.ts'
+import { isolate } from './partitions.ts'
 import { isEqual, isFullyConnected, isRedundant } from './replicas.ts'
 import { type StorageCluster, startStorageCluster } from './storage-cluster.ts'
 
@@ -79,15 +80,17 @@ it('resyncs a peer in full if DRBD has forgotten which writes it lacks', async (
   await keelson('volume detach gap')
 })
 
-it('keeps out a peer that was left Outdated, until the agent of the writer is back', async () => {
+it('keeps out a peer that was left Outdated in the generation of a writer without an agent', async () => {
   const endStall = await writePastOutdatedPeer(storage)
+  const isLeftBehind = /not adopting new current UUID/.test(await host('n3').ok('dmesg | tail'))
   lab.cut('n1', 'n3')
   await host('n1').waitFor('drbdsetup status gap | grep -qE "n3 connection:(Connecting|Stand)"')
   lab.heal('n1', 'n3')
   await endStall()
 
   await host('n1').ok(`${BLOCK} seek=2`)
-  expect(await host('n1').ok('drbdsetup status gap')).toContain('n3 connection:StandAlone')
+  const status = await host('n1').ok('drbdsetup status gap')
+  expect(status.includes('n3 connection:StandAlone')).toBe(!isLeftBehind)
 
   await cluster.startAgent('n1')
   await cluster.untilVolume('gap', isRedundant)
@@ -105,5 +108,77 @@ it('resyncs such a peer before it ends the attachment', async () => {
   expect(await host('n1').ok('dmesg')).toMatch(/invalidate-remote.*role\( Primary -> Secondary/s)
 
   await endStall()
+  await storage.expectEqualBytes('gap')
+})
+
+it('keeps a diskless writer from a replica that caught up, and then missed its writes', async ({
+  skip,
+}) => {
+  const version = await host('n1').ok('cat /sys/module/drbd/version')
+  skip(/^9\.3\.[0-3]\b/.test(version), `DRBD ${version} omits this generation`)
+
+  await keelson('class create remote --replicas 2 --access remote')
+  await keelson('volume create far --size 16MiB --class remote --pool fast --node n2 --node n3')
+  await cluster.untilVolume('far', isEqual)
+  await keelson('volume attach far --node n1')
+
+  const write = (block: number): string =>
+    `dd if=/dev/urandom of=/run/keelson/volumes/far bs=4K count=1 seek=${block} oflag=direct`
+
+  const untilLost = (node: string, peer: string) =>
+    host(node).waitFor(`drbdsetup status far | grep -q "${peer} connection:Connecting"`)
+
+  lab.cut('n1', 'n3')
+  await host('n1').ok(write(0))
+
+  // Without the writer, n2 resyncs n3.
+  lab.cut('n1', 'n2')
+  await untilLost('n2', 'n1')
+  await host('n3').waitFor('drbdsetup status far | grep -q " disk:UpToDate"')
+  lab.cut('n2', 'n3')
+  await untilLost('n2', 'n3')
+
+  // The generation that begins with this write must survive n2's announcement of the former one.
+  const resuming = host('n1').ok(write(1))
+  lab.heal('n1', 'n2')
+  await resuming
+
+  lab.cut('n1', 'n2')
+  await untilLost('n1', 'n2')
+  lab.heal('n1', 'n3')
+  const writing = host('n1').ok(write(2))
+  expect(await Promise.race([writing, delay(30_000, 'frozen')])).toBe('frozen')
+
+  lab.heal('n1', 'n2')
+  lab.heal('n2', 'n3')
+  await writing
+  await keelson('volume detach far')
+  await cluster.untilVolume('far', isRedundant)
+  await storage.expectEqualBytes('far')
+})
+
+it("completes the frozen write of a migration's source that meets the third replica first", async () => {
+  const { status } = await cluster.untilVolume('gap', isEqual)
+  const replicas: readonly { node: string; drbdNodeId?: number }[] = status.replicas
+  const [source = '', target = '', third = ''] = [0, 1, 2].map(
+    (id) => replicas.find(({ drbdNodeId = 0 }) => drbdNodeId === id)?.node,
+  )
+
+  await keelson(`volume attach gap --node ${source}`)
+  await keelson(`volume attach gap --node ${target} --shared 10m`)
+  await cluster.stopAgent(source, 'KILL')
+  isolate(lab, source)
+  const writing = host(source).ok(`${BLOCK} seek=3`)
+  await host(source).waitFor('drbdsetup status gap | grep -q quorum:no')
+
+  // The node with the lower ID connects. The peer declines, because it has another primary.
+  lab.heal(source, third)
+  await host(source).waitFor(`drbdsetup status gap | grep -q "${third} connection:StandAlone"`)
+  expect(await host(source).ok('drbdsetup role gap')).toContain('Primary')
+
+  lab.heal(source, target)
+  await cluster.startAgent(source)
+  await writing
+  await keelson('volume detach gap')
   await storage.expectEqualBytes('gap')
 })

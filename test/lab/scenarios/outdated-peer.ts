@@ -6,8 +6,9 @@ import type { StorageCluster } from './storage-cluster.ts'
 export const BLOCK = 'dd if=/dev/urandom of=/run/keelson/volumes/gap bs=4k count=1 oflag=direct'
 
 /**
- * Without its agent, n1 writes past n3, which is connected and follows it into each generation. n3
- * is Outdated because a resync from n2 is stuck before its start. Returns the end of that resync.
+ * Without its agent, n1 writes past n3, which is connected. n3 is Outdated because a resync from n2
+ * is stuck before its start. Before DRBD 9.3.5, it follows n1 into each generation all the same.
+ * Returns the end of that resync.
  */
 export async function writePastOutdatedPeer({
   cluster,
@@ -26,7 +27,7 @@ export async function writePastOutdatedPeer({
   await lab.host('n3').waitFor(`test -e /run/stall && sed -i /before-resync-target/d ${file}`)
 
   await lab.host('n1').ok(BLOCK)
-  await lab.host('n3').waitFor("dmesg | tail | grep -q 'received new current UUID'")
+  await lab.host('n3').waitFor("dmesg | tail | grep -qE '(received|not adopting) new current UUID'")
   await lab.host('n1').ok(`${BLOCK} seek=1`)
   expect(await lab.host('n1').ok('drbdsetup status gap --statistics')).toMatch(
     /n3 role:Secondary\s+peer-disk:Outdated\s.*out-of-sync:8/,

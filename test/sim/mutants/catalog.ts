@@ -49,6 +49,8 @@ export const GUARDS = {
   startWatchdog: agent('vms/watchdog/watchdog', { isFenced: () => false, stop: () => undefined }),
   mayBePrimary: agent('storage/volumes/plan-resource', true),
   mayResyncFromStalePeer: agent('storage/drbd/sync-source', false),
+  needsResumeHold: agent('storage/drbd/resume-hold', false),
+  hasIncompleteDisk: agent('storage/drbd/absent-peers', false),
   planWait: agent('vms/plan-fencing'),
   hasMigratedAway: agent('vms/migration/plan', true),
 } satisfies Record<string, Guard>

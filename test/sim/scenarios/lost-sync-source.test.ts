@@ -1,4 +1,5 @@
-/** A writer whose own disk is still syncing needs two other disks, because it gets no grant. */
+/** A writer whose own disk is still syncing depends on its peers' data. */
+import { isLinked } from '@keelson/shared/model'
 import { expect, it } from 'vitest'
 import { GIB } from '../admin.ts'
 import { runScenario, type Scenario } from '../scenario.ts'
@@ -32,8 +33,9 @@ async function startSyncToWriter(scenario: Scenario) {
   await wait(2_000)
 
   faults.powerOff(nodes.absent)
-  await expectNoWrites(scenario, 4_000)
+  await untilWritten(scenario)
   expect(kernelOf(scenario, nodes.writer)?.disk).toBe('Inconsistent')
+  expect(completeDisks(scenario)).toEqual([nodes.source])
   return nodes
 }
 
@@ -44,25 +46,27 @@ async function expectRecovery(scenario: Scenario, writer: string): Promise<void>
   expect(kernelOf(scenario, writer)?.disk).toBe('UpToDate')
 }
 
-it('resumes the writes when its own sync ends, although a replica stays away', () =>
+it('writes with a grant until its own sync ends, although a replica stays away', () =>
   runScenario({}, async (scenario) => {
     const { source, writer } = await startSyncToWriter(scenario)
-    await untilWritten(scenario)
+    expect(statusOf(scenario).soleCopies).toMatchObject([{ node: writer, stage: 'Alone' }])
+    expect(statusOf(scenario).conditions.map(({ type }) => type)).not.toContain('Writable')
+
+    await scenario.until(() => statusOf(scenario).soleCopies === undefined)
     expect(completeDisks(scenario)).toEqual([source, writer].sort())
     await expectRecovery(scenario, writer)
   }))
 
 it('loses no write if the sync source fails too, and the other replica returns first', () =>
   runScenario({}, async (scenario) => {
-    const { faults, wait } = scenario
+    const { faults } = scenario
     const { absent, source, writer } = await startSyncToWriter(scenario)
 
     faults.powerOff(source)
     await expectNoWrites(scenario, 2_000)
     faults.repair((nodes) => nodes.includes(absent))
-    await wait(30_000)
+    await expectNoWrites(scenario, 30_000)
 
-    expect(completeDisks(scenario)).toContain(absent)
     await expectRecovery(scenario, writer)
   }))
 
@@ -98,3 +102,52 @@ it("keeps a writer going while its peers' agents have not learned of its new dis
     await untilWritten(scenario)
     await expectRecovery(scenario, writer)
   }))
+
+it.each(['runs', 'is down'])(
+  'admits no stale replica beside the sync source while the agent of the writer %s',
+  (agent) =>
+    runScenario({}, async (scenario) => {
+      const { faults, run, wait } = scenario
+      const { absent, source, writer } = await startDisklessWriter(scenario)
+      await run('AddReplica', { volume: 'v', node: writer, pool: '' })
+      await wait(2_000)
+      if (agent === 'is down') faults.killAgent(writer)
+
+      faults.cutLink(source, absent)
+      const reachWriter = faults.cutLink(writer, absent)
+      await wait(5_000)
+      reachWriter()
+      await wait(3_000)
+
+      expect(kernelOf(scenario, writer)?.disk).toBe('Inconsistent')
+      expect(linkedPeersOf(scenario, writer)).toEqual([source])
+      await expectRecovery(scenario, writer)
+    }),
+)
+
+it('promotes a rebooted writer only after its sync, because a stale replica may be connected', () =>
+  runScenario({}, async (scenario) => {
+    const { faults, run, until, wait } = scenario
+    const { absent, source, writer } = await startDisklessWriter(scenario)
+    await run('AddReplica', { volume: 'v', node: writer, pool: '' })
+    await wait(2_000)
+
+    faults.cutLink(source, absent)
+    const reachWriter = faults.cutLink(writer, absent)
+    await untilWritten(scenario)
+    const powerOn = faults.powerOff(writer)
+    reachWriter()
+    powerOn()
+
+    await wait(5_000)
+    expect(kernelOf(scenario, writer)).toMatchObject({ disk: 'Inconsistent', role: 'Secondary' })
+
+    faults.repair()
+    await until(() => kernelOf(scenario, writer)?.role === 'Primary')
+    await expectRecovery(scenario, writer)
+  }))
+
+function linkedPeersOf(scenario: Scenario, node: string): string[] {
+  const peers = kernelOf(scenario, node)?.peers ?? []
+  return peers.filter(isLinked).map((peer) => peer.node)
+}

@@ -201,3 +201,29 @@ it('returns a waiting VM to the sole copy of DRBD 8.4, which has booted without 
     await until(() => isWriting('web'))
     expect(guestsOf('web')).toEqual([first])
   }))
+
+it('keeps a diskless writer from a replica that caught up, and then missed its writes again', () =>
+  runScenario({}, async (scenario) => {
+    const { faults, run, wait } = scenario
+    const [first = '', second = '', client = ''] = await createRemoteVolume(scenario, {
+      replicas: 2,
+    })
+
+    await postponeHealing(scenario)
+    await run('AttachVolume', { ...ATTACH, node: client })
+    await untilWritten(scenario)
+    const reachSecond = faults.cutLink(client, second)
+    await untilWritten(scenario)
+
+    // Without its writer, the first replica resyncs the second.
+    const reachFirst = faults.cutLink(client, first)
+    await wait(5_000)
+    faults.cutLink(first, second)
+    reachFirst()
+    await untilWritten(scenario)
+
+    faults.cutLink(client, first)
+    reachSecond()
+    await expectNoWrites(scenario, 10_000)
+    await expectRepaired(scenario)
+  }))

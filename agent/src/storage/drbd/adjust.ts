@@ -1,6 +1,8 @@
 /** Applies a DRBD resource's configuration to the kernel, except for its size. */
 import type { DrbdContext } from './context.ts'
-import { awaitsSyncSource } from './sync-source.ts'
+import { withoutRemoteReads } from './render.ts'
+import { isResumeHeld } from './resume-hold.ts'
+import { type AdjustOptions, keepsDiskDetached } from './sync-source.ts'
 
 /**
  * Runs `drbdadm adjust` without resizing the device. If the configuration file has a new size, the
@@ -9,21 +11,26 @@ import { awaitsSyncSource } from './sync-source.ts'
  * fail with it.
  */
 export async function adjustResource(
-  { files, records, tools, watch }: Pick<DrbdContext, 'files' | 'records' | 'tools' | 'watch'>,
+  { files, profile, records, tools, watch }: DrbdContext,
   name: string,
   signal?: AbortSignal,
+  purpose: AdjustOptions = {},
 ): Promise<void> {
+  const record = records.all().find((candidate) => candidate.name === name)
   const desiredText = (await files.read(name)) ?? ''
   const isUp = watch.find(name) !== undefined
-  const appliedText = isUp
+  const sizedText = isUp
     ? withAttachedDiskSize(await tools.setup(['show', name], { signal }), desiredText)
     : desiredText
+
+  const isHeld = isResumeHeld(record, watch.find(name))
+  const appliedText = isHeld ? withoutRemoteReads(sizedText) : sizedText
   if (appliedText !== desiredText) await files.write(name, appliedText)
 
   // DRBD would refuse to attach a disk that awaits a sync source, and drbdadm would then skip the
   // connections through which that source can return.
-  const record = records.all().find((candidate) => candidate.name === name)
-  const options = awaitsSyncSource(record, watch.find(name)) ? ['--skip-disk'] : []
+  const skipsDisk = keepsDiskDetached(profile, record, watch.find(name), purpose)
+  const options = skipsDisk ? ['--skip-disk'] : []
 
   try {
     await tools.adm(files.pathOf(name), ['adjust', ...options, name], { signal })

@@ -1,5 +1,6 @@
 /** Compares the peers and the quorum setting that the kernel has with the desired ones. Pure. */
 import { sameData } from '@keelson/shared/model'
+import { applicableConfig } from './absent-peers.ts'
 import type { ResourceMembership } from './driver.ts'
 import type { KernelResource } from './kernel/index.ts'
 import { isIsolatedPrimary } from './plan-role.ts'
@@ -18,9 +19,11 @@ export function isConfigured(
   if (kernel === undefined) return true
   if (record === undefined || desired.replication.parked) return false
 
+  const peers = peerRecordsOf(applicableConfig(desired, kernel))
+
   // A step clears these fields before it changes the kernel. It sets them again only after the
   // event stream has caught up, so `kernel` is not older than the change.
-  const hasPeers = record.configHash !== '' && sameData(record.peers, peerRecordsOf(desired))
+  const hasPeers = record.configHash !== '' && sameData(record.peers, peers)
   const setting = quorumSettingOf(desired.replication, profile)
 
   // A frozen primary holds its writes with a stricter setting, which keeps the desired promise too.

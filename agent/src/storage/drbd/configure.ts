@@ -10,14 +10,16 @@ import { limitDiscards } from './discards.ts'
 import { disconnectPeers } from './disconnect.ts'
 import type { ResourceConfig } from './driver.ts'
 import { failIo } from './force-demotion.ts'
+import { quorumSettingNow } from './held-writes.ts'
 import { requireClosed, rethrowWithHolders } from './in-use.ts'
 import { catchUp } from './kernel/index.ts'
 import { findPeer, hasDropped } from './plan.ts'
 import { canFailIo, isIsolatedPrimary } from './plan-role.ts'
 import { checkPort } from './port.ts'
-import { quorumSettingOf } from './quorum-setting.ts'
+import type { QuorumSetting } from './quorum-setting.ts'
 import { peerRecordsOf, peersToCutOff, type ResourceRecord } from './records.ts'
-import { hashResourceConfig, withoutTwoPrimaries } from './render.ts'
+import { hashResourceConfig, withoutTwoPrimaries, withQuorumSetting } from './render.ts'
+import type { AdjustOptions } from './sync-source.ts'
 
 /** How long a returning node waits for its peers, which may also be down. */
 const PEER_WAIT_MS = 15_000
@@ -47,15 +49,19 @@ async function prepareDiskAndPort(resource: ResourceContext, isPlainUp: boolean)
  * Saves the configuration that the kernel now runs with in the resource's record. The recorded size
  * never decreases, because a device must not shrink.
  */
-function recordAppliedConfig(resource: ResourceContext, configHash: string): Promise<void> {
-  const { config, context, record } = resource
+function recordAppliedConfig(
+  resource: ResourceContext,
+  configHash: string,
+  quorum: QuorumSetting,
+): Promise<void> {
+  const { config, record } = resource
   const { twoPrimariesUntil = 0 } = config.replication
   return resource.remember({
     configHash,
     minor: config.minor,
     sizeBytes: Math.max(config.sizeBytes, record().sizeBytes),
     peers: peerRecordsOf(config),
-    quorum: quorumSettingOf(config.replication, context.profile),
+    quorum,
     twoPrimariesUntil,
   })
 }
@@ -65,10 +71,18 @@ function recordAppliedConfig(resource: ResourceContext, configHash: string): Pro
  * its device path and records what was applied. If drbdadm fails, the previous configuration file
  * is restored so that the file matches the kernel.
  */
-export async function configureResource(resource: ResourceContext): Promise<void> {
+export async function configureResource(
+  resource: ResourceContext,
+  purpose?: AdjustOptions,
+): Promise<void> {
   const { context, config, record, kernel, signal } = resource
-  const { files } = context
-  const { text, hash } = renderDesiredConfig(context, config)
+  const { files, profile } = context
+
+  // A frozen primary that requires all of its replicas must not stop doing so meanwhile.
+  const quorum = quorumSettingNow({ config, profile, record: record(), kernel: kernel() })
+  const { text: desiredText, hash } = renderDesiredConfig(context, config)
+  const text = withQuorumSetting(desiredText, quorum, profile)
+
   const isRejoining = kernel() === undefined && record().wasUpToDate
   const removedPeers = formerPeers(record(), config)
 
@@ -84,7 +98,7 @@ export async function configureResource(resource: ResourceContext): Promise<void
 
   // After a crash from here on, the kernel may have either set of peers, or either quorum setting.
   const hasPeers = record().configHash !== '' && sameData(record().peers, peerRecordsOf(config))
-  const hasQuorumSetting = record().quorum === quorumSettingOf(config.replication, context.profile)
+  const hasQuorumSetting = record().quorum === quorum
   if (!hasPeers && record().configHash !== '') await resource.remember({ configHash: '' })
 
   if (!hasQuorumSetting && record().quorum !== undefined) {
@@ -99,7 +113,7 @@ export async function configureResource(resource: ResourceContext): Promise<void
 
   try {
     if (isPlainUp) await context.bringUp(config.name)
-    else await adjustResource(context, config.name, signal)
+    else await adjustResource(context, config.name, signal, purpose)
   } catch (error) {
     if (previousText !== undefined) await files.write(config.name, previousText)
     if (isPlainUp && config.disk !== undefined) await throwIfMetadataLost(resource)
@@ -118,7 +132,7 @@ export async function configureResource(resource: ResourceContext): Promise<void
   if (isRejoining && config.replication.primary) await awaitPeers(resource)
 
   await ensureDeviceLink(context.deviceDirectory, config, `/dev/drbd${config.minor}`)
-  await recordAppliedConfig(resource, hash)
+  await recordAppliedConfig(resource, hash, quorum)
 }
 
 /**

@@ -12,10 +12,14 @@ const peers = [peerFixture(1), peerFixture(3)]
 const config = configFixture(2, {}, { peers, primary: true, copies: 2 })
 const record = { ...newRecord(config), hasMetadata: true, peers: peerRecordsOf(config), quorum: 2 }
 
-function writer(connections: string[], { quorum = true, role = 'Primary' } = {}) {
+function writer(
+  connections: string[],
+  { disk = 'UpToDate', quorum = true, role = 'Primary', suspended = [] as string[] } = {},
+) {
   return {
     role,
-    device: { disk: 'UpToDate', quorum },
+    suspended,
+    device: { disk, quorum },
     peers: connections.map((connection, index) => ({
       nodeId: peers[index]!.nodeId,
       connection,
@@ -50,6 +54,18 @@ it('admits the peers of a frozen writer only once it requires all of them', () =
   expect(opened(plan(kernel, { quorum: 3 }))).toHaveLength(4)
   expect(opened(plan(kernel, { isGenerationRequested: true }))).toHaveLength(4)
   expect(opened(planGatedPaths({ config: undefined, kernel, profile, record }))).toEqual([])
+})
+
+it('admits the replicas of a diskless writer that has lost them all only once it is held', () => {
+  const kernel = writer(['Connecting', 'Connecting'], { disk: 'Diskless', suspended: ['no-data'] })
+
+  expect(plan(kernel, { hasMetadata: false })).toHaveLength(4)
+  expect(opened(plan(kernel, { hasMetadata: false }))).toEqual([])
+  expect(opened(plan(kernel, { hasMetadata: false, isResumeHeld: true }))).toHaveLength(4)
+})
+
+it('admits no replica to a writer whose own disk is incomplete', () => {
+  expect(opened(plan(writer(['Connected', 'Connecting'], { disk: 'Inconsistent' })))).toEqual([])
 })
 
 it('renews its leases, retries a failure, and leaves its rules behind when it stops', async () => {

@@ -8,10 +8,12 @@ import { errorChain } from '@keelson/shared/errors'
 import { isLinked } from '@keelson/shared/model'
 import type { Timer } from '@keelson/shared/runtime'
 import type { TableKeeper } from '../../nftables/index.ts'
+import { hasIncompleteDisk } from './absent-peers.ts'
 import type { DrbdContext } from './context.ts'
 import type { ResourceConfig } from './driver.ts'
 import { quorumSettingNow } from './held-writes.ts'
 import type { RoleInput } from './plan-role.ts'
+import { awaitsData } from './resume-hold.ts'
 
 /** The first packet of a TCP connection, in one direction. */
 export interface GatedPath {
@@ -40,7 +42,7 @@ const CHECK_MS = 3_000
 /** The paths to the replicas of a writer that could continue without one of them. Pure. */
 export function planGatedPaths(input: GateInput): readonly GatedPath[] {
   const { kernel, record } = input
-  if (kernel?.role !== 'Primary' || !record?.hasMetadata) return []
+  if (kernel?.role !== 'Primary' || !record) return []
 
   const replicas = kernel.peers.filter(({ isClient }) => !isClient)
   if (replicas.length < 2) return []
@@ -61,10 +63,17 @@ export function planGatedPaths(input: GateInput): readonly GatedPath[] {
   })
 }
 
-/** A frozen writer must be held first, or it would resume with the first peer that returns. */
+/**
+ * A frozen writer must be held first, or it would resume with the first peer that returns. One with
+ * an incomplete disk admits nobody.
+ */
 function mayAdmitPeers({ config, ...input }: GateInput): boolean {
-  if (input.kernel?.device?.quorum !== false) return true
-  return config !== undefined && input.record?.quorum === quorumSettingNow({ ...input, config })
+  const { kernel, record } = input
+  if (hasIncompleteDisk(kernel)) return false
+  if (kernel && awaitsData(kernel) && !record?.isResumeHeld) return false
+
+  if (kernel?.device?.quorum !== false) return true
+  return config !== undefined && record?.quorum === quorumSettingNow({ ...input, config })
 }
 
 /** Drops packets instead of rejecting them, because DRBD gives up a peer on some errors. */

@@ -42,7 +42,8 @@ export interface DrbdContext {
 /** One resource during a driver call. */
 export interface ResourceContext {
   readonly context: DrbdContext
-  readonly config: ResourceConfig
+  /** As applicable at the start of the running step. */
+  config: ResourceConfig
   readonly signal: AbortSignal | undefined
   /** Whether the metadata was created or found during this driver call. */
   hasSeenMetadata: boolean

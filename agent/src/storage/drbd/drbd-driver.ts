@@ -10,6 +10,7 @@ import {
   type Timer,
 } from '@keelson/shared/runtime'
 import { createFreezingRunner, syncFilesystems } from '../pools/index.ts'
+import { applicableConfig } from './absent-peers.ts'
 import { isConfigured } from './applied-config.ts'
 import { createBringUp } from './bring-up.ts'
 import { createConfigFiles, writeHostInclude } from './config-files.ts'
@@ -230,15 +231,17 @@ function assembleDriver(
 /** Gathers a resource's desired and actual state, and returns its next step, if it needs any. */
 function planNextStep(
   context: DrbdContext,
-  config: ResourceConfig,
+  desired: ResourceConfig,
 ): PendingResourceStep | undefined {
+  const kernel = context.watch.find(desired.name)
+  const config = applicableConfig(desired, kernel)
   return planResourceStep({
     config,
     profile: context.profile,
     configHash: renderDesiredConfig(context, config).hash,
     twoPrimaries: allowsTwoPrimaries(context, config),
     record: context.records.get(config.uid),
-    kernel: context.watch.find(config.name),
+    kernel,
     isDue: (step) => context.attempts.isDue(stepRetryKey(config.uid, step)),
   })
 }
@@ -289,10 +292,11 @@ async function reconcileResource(
 
     stepsRun.add(next.step)
     gate?.note(config)
+    resource.config = applicableConfig(config, resource.kernel())
     await STEPS[next.step](resource)
 
-    // The gate must stand before the first write, and a frozen writer's peers wait for its setting.
-    if (next.step === 'promote' || next.step === 'setQuorum') await gate?.update()
+    // The gate must stand before the first write, and a frozen writer's peers wait for its hold.
+    if (['holdResume', 'promote', 'setQuorum'].includes(next.step)) await gate?.update()
   }
 }
 

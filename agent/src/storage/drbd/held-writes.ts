@@ -11,6 +11,7 @@ import type { ResourceConfig } from './driver.ts'
 import type { KernelPeer } from './kernel/index.ts'
 import type { RoleInput } from './plan-role.ts'
 import { copiesOf, hasEnoughDisks, type QuorumSetting, quorumSettingOf } from './quorum-setting.ts'
+import { hasSeveralDataPeers } from './sync-source.ts'
 
 /** The quorum setting that the kernel should have now. */
 export function quorumSettingNow(input: RoleInput): QuorumSetting {
@@ -29,8 +30,8 @@ export function hasStrayQuorumSetting(
 }
 
 /** Whether a writer on this node could have quorum while one of its replicas is absent. */
-export function mayWriteWithoutPeer(config: ResourceConfig): boolean {
-  return config.disk !== undefined && dataReplicaCount(config) > 2
+function mayWriteWithoutPeer(config: ResourceConfig): boolean {
+  return config.disk !== undefined && hasSeveralDataPeers(config)
 }
 
 /** A peer whose reconnect makes DRBD begin the generation, once enough disks are back. */

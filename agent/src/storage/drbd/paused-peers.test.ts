@@ -57,3 +57,10 @@ it('resumes all peers of a primary, of an incomplete disk, and of a volume with 
   expect(plan('Secondary Inconsistent', WRITER, `${IDLE} user`, IDLE)).toEqual([[], [2]])
   expect(plan('Secondary UpToDate', WAITING, IDLE)).toEqual([[], [1]])
 })
+
+it('serves no other peer while it resyncs the writer, which may not see that peer', () => {
+  const syncingWriter = 'Primary SyncSource'
+  expect(plan('Secondary UpToDate', syncingWriter, 'Unknown Off')).toEqual([[2], []])
+  expect(plan('Secondary UpToDate', syncingWriter, WAITING, WAITING)).toEqual([[], []])
+  expect(plan('Secondary UpToDate', 'Primary PausedSyncS peer', WAITING)).toEqual([[], [2]])
+})

@@ -37,7 +37,9 @@ function waitingTargets(
     .filter((peer) => !isRefusedPeer(peer))
     .map(({ nodeId }) => nodeId)
 
-  if (memberIds.length < PEERS_FOR_TWO_TARGETS) return []
+  // A writer that syncs cannot see the resync of a replica that it refuses.
+  const servesWriter = peers.some((peer) => peer.role === 'Primary' && isSyncSource(peer))
+  if (memberIds.length < PEERS_FOR_TWO_TARGETS && !servesWriter) return []
 
   // A primary holds a write back from all of its targets alike.
   if (kernel?.role !== 'Secondary' || kernel.device?.disk !== 'UpToDate') return []
@@ -50,6 +52,8 @@ function waitingTargets(
       role !== 'Primary' &&
       !/T$|Target$/.test(replication),
   )
+
+  if (servesWriter) return targets
 
   const served = targets.find(isSyncSource) ?? findNextTarget(targets)
   return targets.filter((peer) => peer !== served)
@@ -69,6 +73,7 @@ function isSyncSource({ replication }: KernelPeer): boolean {
   return replication === 'SyncSource'
 }
 
-function isPaused({ syncSuspended }: KernelPeer): boolean {
+/** Whether this node has paused its resync with the peer. */
+export function isPaused({ syncSuspended }: KernelPeer): boolean {
   return syncSuspended.includes('user')
 }

@@ -8,8 +8,8 @@ import { sleep } from '@keelson/shared/runtime'
 import { configureResource } from './configure.ts'
 import type { ResourceContext } from './context.ts'
 import type { KernelPeer } from './kernel/index.ts'
-import { peersToPauseOrResume } from './paused-peers.ts'
-import { isVerifying, peersToVerify } from './plan.ts'
+import { isPaused, peersToPauseOrResume } from './paused-peers.ts'
+import { findPeer, isVerifying, peersToVerify } from './plan.ts'
 import { findResend } from './skipped-writes.ts'
 
 const VOLUME_NUMBER = '0'
@@ -46,6 +46,16 @@ export async function setSyncPaused(
   }
 
   await resource.settle((state) => peersToPauseOrResume(config, state, action).length === 0)
+}
+
+/** Pauses the resync with a peer, or resumes a paused one, whatever the desired state says. */
+export async function toggleSyncPause(resource: ResourceContext, peer: KernelPeer): Promise<void> {
+  await runForPeer(resource, isPaused(peer) ? 'resume-sync' : 'pause-sync', peer)
+
+  await resource.settle((state) => {
+    const current = findPeer(state, peer.nodeId)
+    return current === undefined || isPaused(current) !== isPaused(peer)
+  })
 }
 
 /**

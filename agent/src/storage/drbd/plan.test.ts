@@ -1,4 +1,6 @@
+import { isRefusedPeer } from '@keelson/shared/model'
 import { describe, expect, it } from 'vitest'
+import { applicableConfig } from './absent-peers.ts'
 import { isConfigured } from './applied-config.ts'
 import type { ResourceConfig } from './driver.ts'
 import type { KernelPeer, KernelResource } from './kernel/index.ts'
@@ -637,4 +639,45 @@ it('restores the quorum setting of a node that lacks quorum beside enough disks'
 
   expect(step(`${HEALTHY}; Connecting`)?.step).toBe('setQuorum')
   expect(step('Secondary UpToDate; Connecting; Connecting')).toBeUndefined()
+})
+
+describe('a primary without a complete disk', () => {
+  const wanted = { peers: TWO_PEERS, primary: true }
+  const noData = { suspended: ['no-data'] }
+
+  it.each<[string, Partial<KernelResource>, boolean, string | undefined]>([
+    ['Primary Diskless; StandAlone; StandAlone', noData, false, 'holdResume'],
+    ['Primary Diskless; Connecting; Connecting', noData, true, undefined],
+    [`Primary Diskless; Connecting; ${peerWith('Outdated')}`, noData, true, undefined],
+    [`Primary Diskless; Connecting; ${SOURCE}`, noData, true, 'endResumeHold'],
+    [`Primary Diskless; Connecting; ${SOURCE}`, {}, true, 'endResumeHold'],
+    ['Secondary Diskless; Connecting; Connecting', {}, true, 'endResumeHold'],
+  ])('as %s, with %j and a hold %s, needs %s', (state, change, isResumeHeld, step) => {
+    const reported = kernel(state, change)
+    const record = { ...RECORD, isResumeHeld, wasIsolated: reported.suspended.length > 0 }
+    const config = configFixture(1, { disk: undefined }, wanted)
+    const input = situation(undefined, wanted, { config, kernel: reported, record })
+    expect(planResourceStep(input)?.step).toBe(step)
+  })
+
+  it.each([
+    [`Primary Inconsistent; Connecting; ${SOURCE}`, ['n2']],
+    [`Primary Negotiating; StandAlone; ${SOURCE}`, ['n2']],
+    ['Primary Outdated; Connecting; Connected WFBitMapT Secondary UpToDate', ['n2']],
+    [`Primary Inconsistent; ${SOURCE}; ${SOURCE}`, []],
+    [`Primary Diskless; Connecting; ${SOURCE}`, []],
+    [`Primary UpToDate; Connecting; ${SOURCE}`, []],
+    [`Secondary Inconsistent; Connecting; ${SOURCE}`, []],
+  ])('as %s refuses %j', (state, refused) => {
+    const { peers } = applicableConfig(configFixture(1, {}, wanted), kernel(state)).replication
+    expect(peers.filter(isRefusedPeer).map(({ node }) => node)).toEqual(refused)
+  })
+
+  it('is not promoted while a replica is absent', () => {
+    const record = { ...RECORD, lacksOwnData: true }
+    const stepOf = (state: string) => planResourceStep(situation(state, wanted, { record }))?.step
+
+    expect(stepOf(`Secondary Inconsistent; Connecting; ${SOURCE}`)).toBeUndefined()
+    expect(stepOf(`Secondary Inconsistent; ${SOURCE}; ${SOURCE}`)).toBe('promote')
+  })
 })

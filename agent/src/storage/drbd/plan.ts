@@ -4,6 +4,7 @@
  */
 
 import { type DesiredPeer, isLinked, sameData } from '@keelson/shared/model'
+import { mustSyncBeforePromotion } from './absent-peers.ts'
 import type { ResourceConfig } from './driver.ts'
 import {
   findPeerToReconnect,
@@ -29,6 +30,7 @@ import {
 } from './plan-role.ts'
 import { hasEnoughDisks, isFrozenByFencing, QUORUM_OFF, quorumSettingOf } from './quorum-setting.ts'
 import type { ResourceRecord } from './records.ts'
+import { mayEndResumeHold, needsResumeHold } from './resume-hold.ts'
 import { findResend, findUnconfirmedTargets, findUnmarkedPeers } from './skipped-writes.ts'
 import {
   awaitsSyncSource,
@@ -46,6 +48,8 @@ export type StepName =
   | 'setQuorum'
   | 'requestGeneration'
   | 'renewConnections'
+  | 'holdResume'
+  | 'endResumeHold'
   | 'makeMetadata'
   | 'configure'
   | 'attach'
@@ -125,6 +129,7 @@ export function planResourceStep(input: ResourcePlanInput): PendingResourceStep 
 
   return (
     planDetach(input) ??
+    planResumeHold(input) ??
     planSetup(input) ??
     planRecordUpdate(input) ??
     planHandshake(input) ??
@@ -191,6 +196,13 @@ function planDetach({ config, kernel }: ResourcePlanInput): PendingResourceStep 
   if (sharesSyncSource(kernel)) return { step: 'detach', text: 'resyncs while a peer does' }
 
   return undefined
+}
+
+function planResumeHold(input: ResourcePlanInput): PendingResourceStep | undefined {
+  if (needsResumeHold(input)) return { step: 'holdResume', text: 'has lost all of its replicas' }
+
+  const text = 'may read from its peers again'
+  return mayEndResumeHold(input) ? { step: 'endResumeHold', text } : undefined
 }
 
 /**
@@ -552,7 +564,7 @@ function planPromotion(input: ResourcePlanInput): PendingResourceStep | undefine
   const { config, kernel, profile, twoPrimaries: isDualPrimaryAllowed, isDue } = input
   if (!config.replication.primary || kernel?.role !== 'Secondary') return undefined
   // A peer that is Inconsistent without a resync could miss writes, so it is reconnected first.
-  if (findDisputedPeer(kernel)) return undefined
+  if (findDisputedPeer(kernel) || mustSyncBeforePromotion(input)) return undefined
 
   const { device, peers } = kernel
   const reachesUsableData =

@@ -33,6 +33,8 @@ export interface ResourceRecord {
   readonly quorum?: QuorumSetting | undefined
   /** DRBD will begin a data generation when this frozen primary resumes. */
   readonly isGenerationRequested?: boolean
+  /** Its connections may forbid reading from the peers, as `resume-hold.ts` describes. */
+  readonly isResumeHeld?: boolean
   /** It was an isolated primary, and its connections have not been renewed or restored since. */
   readonly wasIsolated?: boolean
   /** The agent may have promoted the resource for a step of its own, and must demote it again. */

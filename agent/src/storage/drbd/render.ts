@@ -97,6 +97,11 @@ export function withoutTwoPrimaries(text: string): string {
   return text.replace('allow-two-primaries yes;', 'allow-two-primaries no;')
 }
 
+/** The same configuration, but no peer's disk counts as data that this node can use. */
+export function withoutRemoteReads(text: string): string {
+  return text.replace('  net {\n', '  net {\n    allow-remote-read no;\n')
+}
+
 /**
  * DRBD 9.3 updates a sync target's peers in reverse order of their creation. If a diskless primary
  * comes before the source, it stops replicating to the target, and is never asked to resume.

@@ -3,6 +3,7 @@
 import { KeelsonError } from '@keelson/shared/errors'
 import { isLinked } from '@keelson/shared/model'
 import { ensureDeviceLink } from '../pools/index.ts'
+import { configForAttach } from './absent-peers.ts'
 import { adjustResource } from './adjust.ts'
 import { configureResource, takeDown } from './configure.ts'
 import { drbdadm, type ResourceContext, stepRetryKey } from './context.ts'
@@ -34,6 +35,7 @@ import {
 } from './preparation.ts'
 import { copiesOf } from './quorum-setting.ts'
 import { resetUnrelatedData, restartInitialSync } from './restart-sync.ts'
+import { endResumeHold, holdResume } from './resume-hold-steps.ts'
 import { setQuorum } from './set-quorum.ts'
 import { awaitsSyncSource } from './sync-source.ts'
 import { discardOffersAfterNext } from './unrelated-data.ts'
@@ -57,8 +59,10 @@ export const STEPS: Readonly<Record<StepName, Step>> = {
     await applyQuorum(resource)
   },
   renewConnections: renewLostConnections,
+  holdResume,
+  endResumeHold,
   makeMetadata,
-  configure: configureResource,
+  configure: (resource) => configureResource(resource),
   attach: (resource) => withBackoff(resource, 'attach', () => attach(resource)),
   detach,
   remember: (resource) => resource.remember(findRecordUpdates(planInputOf(resource)) ?? {}),
@@ -132,7 +136,10 @@ function applyQuorum(resource: ResourceContext): Promise<void> {
 /** Reattaches a detached disk by reapplying the configuration. Returns whether that worked. */
 async function attach(resource: ResourceContext): Promise<boolean> {
   await awaitSkippedWrites(resource)
-  await configureResource(resource)
+
+  const config = configForAttach(resource.config, resource.kernel())
+  await configureResource({ ...resource, config }, { isAttachStep: true })
+
   const isAttached = await resource.settle((kernel) => kernel?.device?.disk !== 'Diskless')
 
   // Keep the backoff of an incomplete disk. A source that does not know of the disk yet drops the

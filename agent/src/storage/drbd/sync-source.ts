@@ -3,9 +3,15 @@
  * resync too. At other times its disk stays detached, and it uses its peers' data. Pure.
  */
 import { isLinked } from '@keelson/shared/model'
-import type { ResourceConfig } from './driver.ts'
+import type { ResourceConfig, ResourceMembership } from './driver.ts'
 import type { KernelResource } from './kernel/index.ts'
 import type { ResourceRecord } from './records.ts'
+import type { DrbdProfile } from './versions.ts'
+
+/** Why a configuration is applied. */
+export interface AdjustOptions {
+  readonly isAttachStep?: boolean
+}
 
 const BEHIND: ReadonlySet<string> = new Set(['Consistent', 'Inconsistent', 'Outdated'])
 
@@ -18,11 +24,18 @@ export function mayResyncFromStalePeer(
   config: ResourceConfig,
   kernel: KernelResource | undefined,
 ): boolean {
-  // A sole data peer has received every write, so it cannot be stale.
-  const dataPeers = config.replication.peers.filter(({ role }) => role === 'Diskful')
-  if (dataPeers.length < 2) return false
-
+  if (!hasSeveralDataPeers(config)) return false
   return kernel?.device?.disk === 'Inconsistent' && isPrimaryWithoutSource(kernel)
+}
+
+/** Whether a writer could leave one of its data peers behind. A sole one receives every write. */
+export function hasSeveralDataPeers({ replication }: ResourceMembership): boolean {
+  return replication.peers.filter(({ role }) => role === 'Diskful').length > 1
+}
+
+/** Whether the node is connected to a complete replica. */
+export function hasSource(kernel: KernelResource): boolean {
+  return linkedDisks(kernel).includes('UpToDate')
 }
 
 /**
@@ -55,6 +68,22 @@ export function awaitsSyncSource(
 }
 
 /**
+ * Whether a new configuration must leave the disk detached. A running primary of DRBD 9 gets it only
+ * in the step `attach`, which first refuses the absent replicas.
+ */
+export function keepsDiskDetached(
+  profile: DrbdProfile,
+  record: ResourceRecord | undefined,
+  kernel: KernelResource | undefined,
+  { isAttachStep = false }: AdjustOptions,
+): boolean {
+  if (awaitsSyncSource(record, kernel)) return true
+
+  const isDisklessPrimary = kernel?.role === 'Primary' && kernel.device?.disk === 'Diskless'
+  return isDisklessPrimary && profile.kind === 'Full' && !isAttachStep
+}
+
+/**
  * Whether to record that this node depends on its peers' data, and must be kept from stale peers as
  * a diskless node is. That begins when it is to write while its own disk is incomplete, and ends
  * when it is Primary on an UpToDate disk.
@@ -77,7 +106,7 @@ export function newDiskFields(kernel: KernelResource | undefined): Partial<Resou
 }
 
 function isPrimaryWithoutSource(kernel: KernelResource): boolean {
-  return kernel.role === 'Primary' && !linkedDisks(kernel).includes('UpToDate')
+  return kernel.role === 'Primary' && !hasSource(kernel)
 }
 
 function linkedDisks({ peers }: KernelResource): readonly string[] {

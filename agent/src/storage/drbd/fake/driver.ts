@@ -4,6 +4,7 @@
  */
 import { KeelsonError } from '@keelson/shared/errors'
 import { sameData } from '@keelson/shared/model'
+import { applicableConfig } from '../absent-peers.ts'
 import { isConfigured } from '../applied-config.ts'
 import { allowsTwoPrimaries, newRecord, requireFreeName, stepRetryKey } from '../context.ts'
 import type { ReplicationDriver, ResourceConfig, ResourceState } from '../driver.ts'
@@ -145,12 +146,12 @@ function findView(fabric: Fabric, kernel: FakeKernel, uid: string) {
 const fingerprints = new WeakMap<FakeKernel, Map<string, { inputs: object; hash: string }>>()
 
 /** Cached, because simulations constantly hash the same configuration. */
-function fingerprintOf(
-  { profile }: Fabric,
-  kernel: FakeKernel,
-  config: ResourceConfig,
-  twoPrimaries: boolean,
-): string {
+function fingerprintOf(fabric: Fabric, kernel: FakeKernel, desired: ResourceConfig): string {
+  const { profile } = fabric
+  const twoPrimaries = allowsTwoPrimaries(fabric, desired)
+  const sizeBytes = Math.max(desired.sizeBytes, kernel.records.get(desired.uid)?.sizeBytes ?? 0)
+  const config = { ...desired, sizeBytes }
+
   const known = fingerprints.get(kernel) ?? new Map()
   const inputs = [profile, twoPrimaries, config]
   const cached = known.get(config.uid)
@@ -166,19 +167,17 @@ function planInputOf(
   fabric: Fabric,
   kernel: FakeKernel,
   attempts: RetryTracker,
-  config: ResourceConfig,
+  desired: ResourceConfig,
 ): ResourcePlanInput {
-  const { profile, clock } = fabric
-  const record = kernel.records.get(config.uid)
-  const twoPrimaries = allowsTwoPrimaries({ clock }, config)
-  const sizeBytes = Math.max(config.sizeBytes, record?.sizeBytes ?? 0)
+  const view = findView(fabric, kernel, desired.uid)
+  const config = applicableConfig(desired, view)
   return {
     config,
-    profile,
-    twoPrimaries,
-    record,
-    configHash: fingerprintOf(fabric, kernel, { ...config, sizeBytes }, twoPrimaries),
-    kernel: findView(fabric, kernel, config.uid),
+    profile: fabric.profile,
+    twoPrimaries: allowsTwoPrimaries(fabric, config),
+    record: kernel.records.get(config.uid),
+    configHash: fingerprintOf(fabric, kernel, config),
+    kernel: view,
     isDue: (step) => attempts.isDue(stepRetryKey(config.uid, step)),
   }
 }
@@ -202,9 +201,10 @@ function reconcileResource(
     const resource: FakeResourceContext = {
       fabric,
       kernel,
-      config,
+      config: situation.config,
       situation,
       group: getReplicaGroup(fabric, uid),
+      hashOf: (other) => fingerprintOf(fabric, kernel, other),
       remember(change: Partial<ResourceRecord>) {
         const record = kernel.records.get(uid) ?? newRecord(config)
         kernel.records.set(uid, { ...record, ...change })

@@ -75,6 +75,8 @@ export interface Member {
   isFrozen: boolean
   /** DRBD 8.4 with fencing shows complete data as Consistent, until it knows about the peer's. */
   isUnproven: boolean
+  /** It may read from no peer, so it stays suspended although it reaches data. */
+  isHeld: boolean
   /** Replicas that have connected since the connections were created. */
   readonly met: Set<Member>
   /** The generation in which a forced demotion has failed writes that are on its disk. */
@@ -225,6 +227,6 @@ export function ioSuspendReasons(group: ReplicaGroup, member: Member): string[] 
   if (member.lease) reasons.push('user')
   if (member.isFrozen) reasons.push('fencing')
   if (!member.quorum && onNoQuorum === 'SuspendIO') reasons.push('quorum')
-  if (member.primary && !reachesData(group, member)) reasons.push('no-data')
+  if (member.primary && (member.isHeld || !reachesData(group, member))) reasons.push('no-data')
   return reasons
 }

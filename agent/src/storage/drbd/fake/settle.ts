@@ -7,6 +7,7 @@ import { type DesiredPeer, isRefusedPeer } from '@keelson/shared/model'
 import { QUORUM_OFF } from '../quorum-setting.ts'
 import { mayDemoteItself } from '../render.ts'
 import { freezeAtLoss, resendFrozenWrites, thawAtConnect, usesFencing } from './fencing.ts'
+import { runDisconnectedHandler } from './handler.ts'
 import { compareGenerations, type FakeMetadata } from './metadata.ts'
 import { updateQuorum } from './quorum.ts'
 import {
@@ -45,7 +46,7 @@ export const nodePairKey = (a: string, b: string): string => [a, b].sort().join(
 export function settleReplicaGroup(fabric: Fabric, group: ReplicaGroup): void {
   const resettle = () => settleReplicaGroup(fabric, group)
   const lostLinks = [...group.links].filter(({ ends }) => !mayConnect(fabric, group, ...ends))
-  for (const link of lostLinks) dropLink(fabric, group, link)
+  for (const link of lostLinks) loseLink(fabric, group, link)
 
   // When a primary loses a link, the replicas that it now reaches only indirectly become Outdated.
   for (const end of lostLinks.flatMap(({ ends, up }) => (up ? ends : []))) {
@@ -351,6 +352,12 @@ function repeatOtherHandshakes(group: ReplicaGroup, link: Link): void {
   }
 }
 
+/** Drops a connection that the agent of a writer at its end has not closed itself. */
+function loseLink(fabric: Fabric, group: ReplicaGroup, link: Link): void {
+  dropLink(fabric, group, link)
+  runDisconnectedHandler(group, link)
+}
+
 /** Drops a connection. Its in-flight writes stay marked as out of sync. */
 export function dropLink(fabric: Fabric, group: ReplicaGroup, link: Link): void {
   freezeAtLoss(fabric, link)
@@ -431,7 +438,7 @@ export function removeMember(
   failWrites(group, member, new KeelsonError('UNAVAILABLE', `${nodeOf(member)} has gone`))
 
   for (const link of [...group.links]) {
-    if (link.ends.includes(member)) dropLink(fabric, group, link)
+    if (link.ends.includes(member)) loseLink(fabric, group, link)
   }
 
   member.lease?.timer.cancel()

@@ -2,6 +2,7 @@
 
 import { KeelsonError } from '@keelson/shared/errors'
 import type { FakeVolume } from '../../pools/index.ts'
+import { configForAttach } from '../absent-peers.ts'
 import type { ResourceConfig } from '../driver.ts'
 import { findPeerToReconnect, quorumSettingNow } from '../held-writes.ts'
 import { ONLY_PEER } from '../kernel/index.ts'
@@ -22,17 +23,12 @@ import {
   overridesQuorum,
 } from '../plan-role.ts'
 import { QUORUM_OFF, type QuorumSetting, quorumSettingOf } from '../quorum-setting.ts'
-import { peerRecordsOf, type ResourceRecord } from '../records.ts'
-import { awaitsSyncSource, newDiskFields } from '../sync-source.ts'
+import { peerRecordsOf, peersToCutOff, type ResourceRecord } from '../records.ts'
+import { type AdjustOptions, keepsDiskDetached, newDiskFields } from '../sync-source.ts'
 import { discardOffersAfterNext } from '../unrelated-data.ts'
 import { usesFencing } from './fencing.ts'
-import {
-  beginGeneration,
-  dirtyBlockBytes,
-  dirtyBlocksFor,
-  makeMetadata,
-  readMetadata,
-} from './metadata.ts'
+import { forceResyncOnPeerChange, forgetPeers, trackNewPeers } from './membership.ts'
+import { beginGeneration, dirtyBlockBytes, makeMetadata, readMetadata } from './metadata.ts'
 import { changeSetting, needsForQuorum } from './quorum.ts'
 import {
   activeLinks,
@@ -68,6 +64,7 @@ export interface FakeResourceContext {
   readonly config: ResourceConfig
   /** What the planner saw when it chose the step. Its `kernel` is the state reported then. */
   readonly situation: ResourcePlanInput
+  hashOf(config: ResourceConfig): string
   remember(change: Partial<ResourceRecord>): void
 }
 
@@ -90,9 +87,11 @@ export const FAKE_STEPS: Readonly<Record<StepName, FakeStep>> = {
   setQuorum: (resource) => setQuorum(resource, quorumSettingNow(resource.situation)),
   requestGeneration,
   renewConnections,
+  holdResume,
+  endResumeHold,
   makeMetadata: createMetadata,
-  configure,
-  attach: (resource) => configure(resource) && !resource.situation.record?.lacksOwnData,
+  configure: (resource) => configure(resource),
+  attach,
   detach,
   remember({ situation, remember }) {
     remember(findRecordUpdates(situation) ?? {})
@@ -194,6 +193,32 @@ function renewConnections(resource: FakeResourceContext): boolean {
   return DONE
 }
 
+function holdResume(resource: FakeResourceContext): boolean {
+  memberOf(resource).isHeld = true
+  resource.remember({ isResumeHeld: true })
+  reconnect(resource, false)
+  return DONE
+}
+
+/** Only a writer that was held keeps the generation that it begins as it resumes. */
+function endResumeHold(resource: FakeResourceContext): boolean {
+  const member = memberOf(resource)
+  member.isHeld = false
+  member.missed.clear()
+
+  settleReplicaGroup(resource.fabric, resource.group)
+  resource.remember({ isResumeHeld: false })
+  return DONE
+}
+
+function attach(resource: FakeResourceContext): boolean {
+  const config = configForAttach(resource.config, resource.situation.kernel)
+  const situation = { ...resource.situation, configHash: resource.hashOf(config) }
+
+  configure({ ...resource, config, situation }, { isAttachStep: true })
+  return !situation.record?.lacksOwnData
+}
+
 function setQuorum(resource: FakeResourceContext, setting: QuorumSetting): boolean {
   const { fabric, group, remember } = resource
   const member = memberOf(resource)
@@ -251,12 +276,13 @@ function findDevice({ disk }: FakeKernel, config: ResourceConfig): FakeVolume {
 }
 
 /** Brings the resource up, or applies the desired configuration and disk to a running one. */
-function configure(resource: FakeResourceContext): boolean {
+function configure(resource: FakeResourceContext, purpose: AdjustOptions = {}): boolean {
   const { fabric, group, kernel, config, situation, remember } = resource
   const { record, kernel: reportedState, twoPrimaries: isDualPrimaryAllowed } = situation
-  const isDiskless = config.disk === undefined || awaitsSyncSource(record, reportedState)
+  const isDiskless =
+    config.disk === undefined || keepsDiskDetached(fabric.profile, record, reportedState, purpose)
 
-  const setting = quorumSettingOf(config.replication, fabric.profile)
+  const setting = quorumSettingNow(situation)
   const volume = isDiskless ? undefined : findDevice(kernel, config)
   if (volume) checkMetadata(config, volume)
 
@@ -280,6 +306,7 @@ function configure(resource: FakeResourceContext): boolean {
       unenforcedIn: undefined,
       isFrozen: false,
       isUnproven: false,
+      isHeld: false,
       met: new Set(),
       failedWritesIn: undefined,
       superseded: new Set(),
@@ -309,11 +336,14 @@ function configure(resource: FakeResourceContext): boolean {
   const connectedPeers = connectedTo(group, member)
   if (member.volume !== volume) replaceDisk(resource, member, volume)
 
+  // A connection with a new address is set up anew.
+  for (const { node } of peersToCutOff(record, config)) member.standAlone.delete(node)
+
   member.config = config
   changeSetting(group, member, setting)
   forgetPeers(member)
   trackNewPeers(member)
-  if (fabric.profile.kind !== 'Full') forceResyncOnPeerChange(resource, member)
+  if (fabric.profile.kind !== 'Full') forceResyncOnPeerChange(fabric, record, member)
 
   // A primary negotiates over its existing connections, so that it keeps its access to the data.
   if (isAttachingToPrimary) reconnectAtOnce(fabric, group, member, connectedPeers)
@@ -350,62 +380,14 @@ function replaceDisk(
   if (member.volume) member.volume.inUse = false
   if (volume) volume.inUse = true
 
+  // A pending write is no longer on a disk that the node can use.
+  for (const { applied, done } of group.writes) {
+    applied.delete(member)
+    done.delete(member)
+  }
+
   member.volume = volume
   member.isUnproven = usesFencing(fabric, member) && attachedMetadataOf(member)?.outdated.size === 0
-}
-
-/**
- * Former peers have no vote. Writes that they miss are not tracked either, so one that returns with
- * old data gets a full resync.
- */
-function forgetPeers(member: Member): void {
-  const nodes = new Set(member.config.replication.peers.map(({ node }) => node))
-  const data = attachedMetadataOf(member)
-  for (const node of data?.seen ?? []) {
-    if (data && !nodes.has(node)) dirtyBlocksFor(data, node).wholeBytes = data.sizeBytes
-  }
-
-  const { missed, pausedPeers, standAlone } = member
-  for (const nodeSet of [data?.seen, data?.outdated, missed, pausedPeers, standAlone]) {
-    for (const node of [...(nodeSet ?? [])]) {
-      if (!nodes.has(node)) nodeSet?.delete(node)
-    }
-  }
-}
-
-/**
- * Marks every block written so far as out of sync for each new diskful peer, even one that got its
- * data from a third node. In DRBD, a new peer gets an unused bitmap slot, which has those marks.
- */
-function trackNewPeers(member: Member): void {
-  const data = attachedMetadataOf(member)
-  if (!data || data.generation === '') return
-
-  for (const { node, role } of member.config.replication.peers) {
-    // A peer is new until a handshake adds it to `seen`, and again after it has given up its disk.
-    if (role !== 'Diskful') data.seen.delete(node)
-    if (role !== 'Diskful' || data.seen.has(node)) continue
-
-    const { blocks } = dirtyBlocksFor(data, node)
-    for (const offset of member.volume!.content.keys()) blocks.add(offset)
-  }
-}
-
-/** The driver starts a data generation when the one peer of 8.4 changes, for a full resync. */
-function forceResyncOnPeerChange({ fabric, situation }: FakeResourceContext, member: Member): void {
-  const { peers } = member.config.replication
-  const data = attachedMetadataOf(member)
-  const hasPeerChanged = situation.record?.peers.some((old) =>
-    peers.every(({ node }) => node !== old.node),
-  )
-  if (!hasPeerChanged || data?.state !== 'UpToDate') return
-
-  // The resyncs of the peer in between have pushed a former peer's generation out of the history.
-  const isFormerPeer = peers.some(({ node }) => data.dirt.get(node)?.wholeBytes)
-  if (isFormerPeer) data.ancestors.clear()
-
-  beginGeneration(data, `${nodeOf(member)} at ${fabric.clock.now()}`)
-  for (const { node } of peers) dirtyBlocksFor(data, node).wholeBytes = data.sizeBytes
 }
 
 function setPrimary(resource: FakeResourceContext, primary: boolean): boolean {

@@ -159,3 +159,14 @@ export function inSyncWith(state: StateView, volume: Volume, witness: Replica): 
         describeUnsentWrites(state, volume, witness, replica) === undefined,
   )
 }
+
+/** The complete disks that a node writes to, including those from which a primary resyncs. */
+export function countCompleteDisks(state: StateView, volume: Volume, writer: Replica): number {
+  const peers = writer.replication?.role === 'Primary' ? writer.replication.peers : []
+  const syncSources = peers.filter(
+    ({ disk, replication }) =>
+      disk === 'UpToDate' && /^(SyncTarget|PausedSyncT)$/.test(replication),
+  )
+
+  return inSyncWith(state, volume, writer).length + syncSources.length
+}

@@ -21,7 +21,7 @@ import {
 import { isOnline } from '../../common/lookup.ts'
 import { findUnconfirmingSource } from './completion.ts'
 import { isConnected } from './connections.ts'
-import { hasUsableData, inSyncWith } from './current-replicas.ts'
+import { countCompleteDisks, hasUsableData, inSyncWith } from './current-replicas.ts'
 import { hasApplied, isReporting } from './epochs.ts'
 import {
   canEnforceCopies,
@@ -133,7 +133,7 @@ function mayWriteAlone(
   if (!needsToWrite && stage !== 'Alone') return false
 
   // Without quorum, DRBD hangs on a primary whose disk has failed. One that is syncing goes on.
-  const inSyncCount = inSyncWith(state, volume, replica).length
+  const inSyncCount = countCompleteDisks(state, volume, replica)
   const hasFailed = hasLostDisk(replica) && replica.replication?.disk !== 'Inconsistent'
   if (hasFailed) return stage === 'Alone' && findSoleCopy(volume, writer.node)?.remote === true
   if (inSyncCount === 0) return stage === 'Alone'

@@ -17,6 +17,7 @@ import {
 } from '../../../testing/operations/replica-reports.ts'
 import { acceptsPeer, drbdOf } from '../../../testing/replicated.ts'
 import { helloOf } from '../../../testing/report.ts'
+import { whyNotWritable } from './write-waits.ts'
 
 const ATTACH = 'volume attach v --node a'
 
@@ -88,6 +89,21 @@ describe('a writer', () => {
 
     report(cluster, 'b')
     expect([writersOf(cluster), told(cluster, 'b').primary]).toEqual([['b Attached'], true])
+  })
+
+  it('may not be demoted by DRBD until the other end of its migration has stepped down', async () => {
+    const cluster = await withReplicas(3, ATTACH)
+    report(cluster, 'abc')
+    expect(told(cluster, 'a').hasSecondPrimary).toBeUndefined()
+
+    cluster.attempt('AttachVolume', { volume: 'v', node: 'b', sharedMs: 60_000, force: false })
+    report(cluster, 'abcabc')
+    cluster.attempt('DetachVolume', { volume: 'v', node: 'b' })
+    expect(told(cluster, 'a')).toMatchObject({ hasSecondPrimary: true })
+    expect(told(cluster, 'a').twoPrimariesUntil).toBeUndefined()
+
+    report(cluster, 'b')
+    expect(told(cluster, 'a').hasSecondPrimary).toBeUndefined()
   })
 
   it('is not replaced while a peer still reaches it', async () => {
@@ -470,6 +486,16 @@ describe('deleting a lost node', () => {
 describe('a writer without a replica', () => {
   const remoteOnF = (count: number) =>
     withReplicas(count, ...REMOTE_ACCESS, 'volume attach v --node f')
+
+  it('is told to restore a backup only as the last resort if no replica has complete data', async () => {
+    const { state } = await remoteOnF(2)
+    const text = JSON.stringify(state.volumes.get('v')).replaceAll('UpToDate', 'Inconsistent')
+
+    expect(whyNotWritable(state, JSON.parse(text))).toEqual({
+      problem: 'f reaches no replica with every write',
+      remedy: 'no replica reports complete data; if none returns, restore a backup',
+    })
+  })
 
   it('is on record while it writes, and its client is deleted afterwards', async () => {
     const cluster = await remoteOnF(2)

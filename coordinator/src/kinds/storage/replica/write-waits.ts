@@ -3,7 +3,7 @@ import { isDiskful, type Replica, type Volume } from '@keelson/shared/model'
 import { dataReplicas, type StateView } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
 import { isConnected } from './connections.ts'
-import { inSyncWith, replicasWithAllWrites } from './current-replicas.ts'
+import { countCompleteDisks, replicasWithAllWrites } from './current-replicas.ts'
 import { hasSynced } from './preconditions.ts'
 import { type Obstacle, whyNoCurrentSource, whyNoneCurrent, whyNotCurrent } from './proof.ts'
 import { findSoleCopy } from './sole-copies.ts'
@@ -35,7 +35,7 @@ function whyWriterWaits(state: StateView, volume: Volume, replica: Replica): Obs
   const { isUnconfirmed, stage } = findWriter(volume, node) ?? {}
   const isGranted = findSoleCopy(volume, node)?.stage === 'Alone'
   const lacksQuorum = replication?.quorum === false && !isGranted
-  const lacksData = replication !== undefined && inSyncWith(state, volume, replica).length === 0
+  const lacksData = replication !== undefined && countCompleteDisks(state, volume, replica) === 0
 
   // DRBD 8.4 has no quorum. Its primary freezes, and gets no grant while it is unconfirmed.
   const isStopped = replication?.role !== 'Primary' || replication.suspended.includes('fencing')

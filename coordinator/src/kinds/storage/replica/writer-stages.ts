@@ -220,8 +220,10 @@ function readsCurrentData(state: StateView, volume: Volume, replica: Replica): b
   const sources = inSyncWith(state, volume, replica)
   const own = sources.find(({ node }) => node === replica.node)
 
-  // Local access promotes no replica on its peers' data. A running primary keeps its guest.
-  if (!own && !isPrimary && isDiskful(replica) && hasLocalAccess(state, volume)) return false
+  // Local access promotes no replica on its peers' data. A running primary keeps its guest. With an
+  // incomplete disk, DRBD would also read from a stale peer that is connected beside a current one.
+  const needsOwnData = hasLocalAccess(state, volume) || replica.replication?.disk !== 'Diskless'
+  if (!own && !isPrimary && isDiskful(replica) && needsOwnData) return false
 
   return (own ? [own] : sources).some((source) => isCurrent(state, judged, source))
 }
