@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { adjustResource } from './adjust.ts'
 import type { DrbdContext } from './context.ts'
+import { withoutRemoteReads } from './render.ts'
 
 const SHOWN = `resource data {
     net {
@@ -51,4 +52,9 @@ describe('adjusting a DRBD resource', () => {
   ])('%s', async (_, shown, given) => {
     expect(await adjustFile(shown, wanted)).toEqual({ given, file: wanted })
   })
+})
+
+it("forbids remote reads during a hold, whatever the class's options say", () => {
+  const text = '  net {\n    allow-remote-read yes;\n    protocol C;\n  }\n'
+  expect(withoutRemoteReads(text)).toBe(text.replace('yes', 'no'))
 })

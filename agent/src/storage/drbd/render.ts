@@ -99,7 +99,9 @@ export function withoutTwoPrimaries(text: string): string {
 
 /** The same configuration, but no peer's disk counts as data that this node can use. */
 export function withoutRemoteReads(text: string): string {
-  return text.replace('  net {\n', '  net {\n    allow-remote-read no;\n')
+  return text
+    .replace(/^ +allow-remote-read .*\n/m, '')
+    .replace('  net {\n', '  net {\n    allow-remote-read no;\n')
 }
 
 /**
