@@ -1,6 +1,7 @@
 /** Where DRBD runs no handlers, as on Talos, no peer reconnects to a writer without its agent. */
 import { setTimeout as delay } from 'node:timers/promises'
 import { afterAll, beforeAll, expect, it } from 'vitest'
+import { expectNoWriteToStaleReplica } from './diskless-generation.ts'
 import { BLOCK, writePastOutdatedPeer } from './outdated-peer.ts'
 import { isEqual, isFullyConnected, isRedundant } from './replicas.ts'
 import { type StorageCluster, startStorageCluster } from './storage-cluster.ts'
@@ -98,6 +99,9 @@ it('keeps out a peer that was left Outdated, until the agent is back', async () 
   await writer().waitFor("dmesg | grep -q 'n3: Resync done'")
   await expectEqualAfterDetach()
 })
+
+it('keeps a diskless writer from a replica that caught up, and then missed its writes', (context) =>
+  expectNoWriteToStaleReplica(storage, context))
 
 it('removes its rules with the last writer', async () => {
   await writer().waitFor('! nft list table inet keelson-drbd')

@@ -141,7 +141,7 @@ it('gives every write to a rebooted replica that meets the writer before its syn
 
 /**
  * Lets a resync skip writes, and leaves the source's agent frozen, so that it cannot resend them.
- * Returns the checksum of the complete data.
+ * DRBD after 9.3.3 must skip none. Returns the checksum of the complete data.
  */
 async function skipWrites(volume: string) {
   const { cluster, lab } = storage
@@ -163,7 +163,10 @@ async function skipWrites(volume: string) {
   await cluster.signalAgent(stale, 'CONT')
 
   const allWrites = await storage.readBackingSum(source, volume)
-  expect(await storage.readBackingSum(stale, volume)).not.toBe(allWrites)
+  const hasSkipped = (await storage.readBackingSum(stale, volume)) !== allWrites
+  const version = await writer.ok('cat /sys/module/drbd/version')
+  expect(hasSkipped, `DRBD ${version} skips writes`).toBe(/^9\.3\.[0-3]\b/.test(version))
+
   return { allWrites, source, stale }
 }
 

@@ -3,6 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import type { LabCluster } from '../cluster.ts'
 import type { Lab } from '../index.ts'
+import { expectNoWriteToStaleReplica } from './diskless-generation.ts'
 import { BLOCK, writePastOutdatedPeer } from './outdated-peer.ts'
 import { isolate } from './partitions.ts'
 import { isEqual, isFullyConnected, isRedundant } from './replicas.ts'
@@ -111,50 +112,30 @@ it('resyncs such a peer before it ends the attachment', async () => {
   await storage.expectEqualBytes('gap')
 })
 
-it('keeps a diskless writer from a replica that caught up, and then missed its writes', async ({
-  skip,
-}) => {
-  const version = await host('n1').ok('cat /sys/module/drbd/version')
-  skip(/^9\.3\.[0-3]\b/.test(version), `DRBD ${version} omits this generation`)
+it('keeps a diskless writer from a replica that caught up, and then missed its writes', (context) =>
+  expectNoWriteToStaleReplica(storage, context))
 
-  await keelson('class create remote --replicas 2 --access remote')
-  await keelson('volume create far --size 16MiB --class remote --pool fast --node n2 --node n3')
-  await cluster.untilVolume('far', isEqual)
-  await keelson('volume attach far --node n1')
+it('completes the writes that are in flight when a diskless writer loses all replicas', async () => {
+  await keelson('class create busy --replicas 2 --access remote')
+  await keelson('volume create busy --size 16MiB --class busy --pool fast --node n2 --node n3')
+  await keelson('volume attach busy --node n1')
+  const writing = host('n1').ok(`until [ -e /tmp/stop ]; do
+    dd if=/dev/urandom of=/run/keelson/volumes/busy bs=64K count=8 oflag=direct || exit 1
+    touch /tmp/written
+  done`)
 
-  const write = (block: number): string =>
-    `dd if=/dev/urandom of=/run/keelson/volumes/far bs=4K count=1 seek=${block} oflag=direct`
-
-  const untilLost = (node: string, peer: string) =>
-    host(node).waitFor(`drbdsetup status far | grep -q "${peer} connection:Connecting"`)
-
-  lab.cut('n1', 'n3')
-  await host('n1').ok(write(0))
-
-  // Without the writer, n2 resyncs n3.
-  lab.cut('n1', 'n2')
-  await untilLost('n2', 'n1')
-  await host('n3').waitFor('drbdsetup status far | grep -q " disk:UpToDate"')
-  lab.cut('n2', 'n3')
-  await untilLost('n2', 'n3')
-
-  // The generation that begins with this write must survive n2's announcement of the former one.
-  const resuming = host('n1').ok(write(1))
+  await host('n1').waitFor('rm /tmp/written')
+  isolate(lab, 'n1')
+  await host('n1').waitFor('drbdsetup status busy | grep -q no-data')
+  await host('n1').ok('rm -f /tmp/written')
   lab.heal('n1', 'n2')
-  await resuming
+  await host('n1').waitFor('rm /tmp/written')
 
-  lab.cut('n1', 'n2')
-  await untilLost('n1', 'n2')
   lab.heal('n1', 'n3')
-  const writing = host('n1').ok(write(2))
-  expect(await Promise.race([writing, delay(30_000, 'frozen')])).toBe('frozen')
-
-  lab.heal('n1', 'n2')
-  lab.heal('n2', 'n3')
+  await host('n1').ok('touch /tmp/stop')
   await writing
-  await keelson('volume detach far')
-  await cluster.untilVolume('far', isRedundant)
-  await storage.expectEqualBytes('far')
+  await keelson('volume detach busy')
+  await storage.expectEqualBytes('busy')
 })
 
 it("completes the frozen write of a migration's source that meets the third replica first", async () => {

@@ -41,7 +41,7 @@
   suites: [diskless-resync]
   real: DRBD 9, LINBIT's drbd-utils
   versions: [drbd9, linbit/drbd-utils]
-  leavesOut: Debian's drbd-utils; a third replica; writes in flight when a diskless writer loses its last replica
+  leavesOut: Debian's drbd-utils; a third replica
 
 - integration: Storage migration
   suites: [storage-migration]
