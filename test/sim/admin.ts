@@ -11,6 +11,7 @@ import { positionOf, type StateView } from '@keelson/coordinator/state'
 import { KeelsonError } from '@keelson/shared/errors'
 import { storageNameOf } from '@keelson/shared/model'
 import { sleep } from '@keelson/shared/runtime'
+import { requirePeersHeard } from '../../coordinator/src/api/nodes/unheard-peers.ts'
 import { trackConsent } from './consent.ts'
 import { type DiskOptions, specOf } from './machines.ts'
 import type { Mounts } from './mounts.ts'
@@ -88,6 +89,12 @@ export function createAdmin(world: World, mounts: Mounts): Admin {
     // A command can take effect although its response is lost, so it counts from its decision.
     const { state } = term.pipeline
     const command = build(term.admission)
+
+    // As the API does.
+    const losesDisks =
+      command.type === 'LoseNode' || (command.type === 'DeletePool' && command.lost)
+    if (losesDisks) requirePeersHeard(term, command.node)
+
     const decision = decide(state, command)
     if (!command.dryRun) {
       const { stamp: _, type, ...fields } = command

@@ -169,3 +169,25 @@ describe('a lost node with a replica of a diskless writer', () => {
       expect(refusal?.details.join()).toMatch(new RegExp(`lost replica on ${lost} .* --force`))
     }))
 })
+
+it('gives up no disk on the word of a diskless writer that a new leader has not heard from', () =>
+  runScenario({}, async (scenario) => {
+    const { attempt, faults, run, state, until, wait } = scenario
+    const nodes = await createRemoteVolume(scenario, { replicas: 2 })
+    const [survivor = '', lost = '', writer = ''] = nodes
+    const lose = () => attempt('LoseNode', { node: lost, acceptDataLoss: false })
+    await postponeHealing(scenario)
+    await run('AttachVolume', { ...ATTACH, node: writer })
+    await isolate(scenario, lost)
+    await untilWritten(scenario)
+
+    const startCoordinator = faults.stopCoordinator()
+    faults.powerOff(writer)
+    faults.delayReports(survivor, 2_000)
+    startCoordinator()
+    await wait(1_000)
+    expect((await lose())?.message).toContain('has not reported since the coordinator started')
+
+    await until(() => state().nodes.get(writer)!.status.phase === 'Offline')
+    expect((await lose())?.details).toContain('or discard that data with --accept-data-loss')
+  }))

@@ -22,6 +22,7 @@ import { hardwareHandlers } from './hardware.ts'
 import { maintenanceHandlers } from './maintenance.ts'
 import { powerHandlers } from './power.ts'
 import { summaryHandlers } from './summary.ts'
+import { requirePeersHeard } from './unheard-peers.ts'
 
 /** NodeService. */
 export function nodeHandlers(
@@ -48,7 +49,9 @@ export function nodeHandlers(
     },
 
     async deleteNode({ acceptDataLoss, dryRun, lost, name }, context) {
-      const { submit } = authorizeMutation(current, context)
+      const { submit, term } = authorizeMutation(current, context)
+      if (lost) requirePeersHeard(term, name)
+
       const named = { node: name, dryRun }
       const { outcome } = await (lost
         ? submit('LoseNode', { ...named, acceptDataLoss })

@@ -1,4 +1,5 @@
 /** The gRPC handlers of StoragePoolService. */
+
 import type { StoragePoolServiceService } from '@keelson/shared/api'
 import { poolSpecCodec, required } from '@keelson/shared/codec'
 import { KeelsonError } from '@keelson/shared/errors'
@@ -11,6 +12,7 @@ import {
   requireUnlockable,
 } from '../../kinds/index.ts'
 import { authorizeMutation } from '../mutation.ts'
+import { requirePeersHeard } from '../nodes/unheard-peers.ts'
 import { presentCommitted, presentRecord, resourceHandlers } from '../resource.ts'
 import type { CurrentTerm } from '../term.ts'
 
@@ -97,6 +99,8 @@ export function poolHandlers(
     async deleteStoragePool(request, context) {
       const { submit, term } = authorizeMutation(current, context)
       const before = findPool(term.pipeline.state, request.name, request.node)
+      if (request.lost) requirePeersHeard(term, before.spec.node)
+
       const { outcome, record } = await submit('DeletePool', request)
       return { storagePool: presentRecord(term, pools, record('pool', outcome.name) ?? before) }
     },
