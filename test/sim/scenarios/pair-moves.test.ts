@@ -311,3 +311,16 @@ it('rebuilds the replica of a node that died before it was promoted, without a t
     expect(statusOf(scenario).attachments).toBeUndefined()
     await expectRepaired(scenario)
   }))
+
+it('takes the source of a cancelled move back within minutes of the end of a long partition', () =>
+  runScenario({ drbd: 8 }, async (scenario) => {
+    const { peer, source } = await stallMove(scenario, { isWritten: true })
+    const reconnect = scenario.faults.cutLink(peer, source)
+    await cancelMove(scenario)
+    await scenario.wait(900_000)
+
+    reconnect()
+
+    expect(await scenario.until(() => statusOf(scenario).phase === 'Ready')).toBeLessThan(240_000)
+    await expectRepaired(scenario)
+  }))

@@ -6,6 +6,8 @@ import {
   type Rng,
   type Timer,
 } from '@keelson/shared/runtime'
+import type { ResourceConfig } from './driver.ts'
+import type { StepName } from './plan.ts'
 
 /** Tracks a separate backoff for each key. */
 export interface RetryTracker {
@@ -19,6 +21,18 @@ export interface RetryTracker {
 }
 
 const BACKOFF: BackoffOptions = { initialMs: 4_000, maximumMs: 10 * 60_000 }
+
+/** A node that is using the volume should reconnect quickly. */
+const IN_USE_MS = 15_000
+const CONNECTING_MS = 60_000
+
+/** The longest delay between two attempts of a step. */
+export function longestBackoffMs({ replication }: ResourceConfig, step: StepName): number {
+  if (replication.primary) return IN_USE_MS
+
+  // These have no effect while the peer is away, and a long outage must not delay its return.
+  return step === 'connect' || step === 'discard' ? CONNECTING_MS : BACKOFF.maximumMs
+}
 
 /**
  * Creates a tracker of retry delays by key. `recordAttempt` assumes that the attempt will fail, and

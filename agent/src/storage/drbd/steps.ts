@@ -36,6 +36,7 @@ import {
 import { copiesOf } from './quorum-setting.ts'
 import { resetUnrelatedData, restartInitialSync } from './restart-sync.ts'
 import { endResumeHold, holdResume } from './resume-hold-steps.ts'
+import { longestBackoffMs } from './retries.ts'
 import { setQuorum } from './set-quorum.ts'
 import { awaitsSyncSource } from './sync-source.ts'
 import { discardOffersAfterNext } from './unrelated-data.ts'
@@ -45,9 +46,6 @@ const RESEND_WAIT_MS = 10_000
 
 /** Runs one step. Resolves when the kernel shows its effect, or when it depends on a peer. */
 export type Step = (resource: ResourceContext) => Promise<void>
-
-/** A node that is using the volume should reconnect quickly. */
-export const MAX_BACKOFF_IN_USE_MS = 15_000
 
 /** Every step by name. */
 export const STEPS: Readonly<Record<StepName, Step>> = {
@@ -115,10 +113,9 @@ async function withBackoff(
 ): Promise<void> {
   const { attempts } = resource.context
   const key = stepRetryKey(resource.config.uid, step)
-  const shouldBePrimary = resource.config.replication.primary
 
   // Start the backoff in advance, and cancel it below unless the action turns out ineffective.
-  attempts.recordAttempt(key, shouldBePrimary ? MAX_BACKOFF_IN_USE_MS : undefined)
+  attempts.recordAttempt(key, longestBackoffMs(resource.config, step))
 
   // A step that throws must stay planned: the caller retries errors itself, and would stop
   // reporting the error if the planner skipped the step.

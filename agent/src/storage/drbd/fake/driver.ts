@@ -13,8 +13,7 @@ import { planResourceStep, type ResourcePlanInput } from '../plan.ts'
 import type { ResourceRecord } from '../records.ts'
 import { hashResourceConfig, renderResource } from '../render.ts'
 import { listResources } from '../resource-state.ts'
-import { createRetryTracker, type RetryTracker } from '../retries.ts'
-import { MAX_BACKOFF_IN_USE_MS } from '../steps.ts'
+import { createRetryTracker, longestBackoffMs, type RetryTracker } from '../retries.ts'
 import { requireSynced } from '../suspend.ts'
 import { requireDrbdSupport, whyUnsupported } from '../versions.ts'
 import { type Fabric, type FakeKernel, getReplicaGroup, type Lease } from './replica-group.ts'
@@ -214,7 +213,7 @@ function reconcileResource(
     const key = stepRetryKey(uid, step)
     const hadEffect = FAKE_STEPS[step](resource)
     if (hadEffect) attempts.forget(key)
-    else attempts.recordAttempt(key, config.replication.primary ? MAX_BACKOFF_IN_USE_MS : undefined)
+    else attempts.recordAttempt(key, longestBackoffMs(config, step))
   }
 }
 
