@@ -57,7 +57,7 @@ export interface ExecutorOptions {
 
 export interface Executor {
   /**
-   * Starts each of `steps` that can start, in order. Forgets the failures of items that have no
+   * Starts each of `steps` that can start, in order. Forgets the outcomes of items that have no
    * step and are not in `keep`.
    */
   offer(steps: readonly Step[], keep?: ReadonlySet<ItemKey>): void
