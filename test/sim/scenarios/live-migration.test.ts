@@ -113,6 +113,34 @@ it('keeps the guest on the source if DRBD demotes the target during the copy', (
     expect(isWriting('web')).toBe(true)
   }))
 
+it.each([0, 3_000])(
+  'keeps the guest off a target that has lost only its link to the source %i ms before the switchover',
+  (leadMs) =>
+    runScenario({}, async (scenario) => {
+      const { createVm, faults, guestsOf, host, isWriting, run, state, until, wait } = scenario
+      const source = await createVm('web', 3)
+      const [guest] = host(source).vms.guests.values()
+      await run('MoveVirtualMachine', { name: 'web', toNode: '' })
+
+      const target = host(state().virtualMachines.get('web')!.status.targetNode)
+      guest!.isBusy = true
+      await until(() => target.vms.guests.size > 0, 1)
+
+      // Both primaries keep their quorum with the third replica, and both stay UpToDate.
+      const reconnect = faults.cutLink(source, target.name)
+      host(source).vms.write()
+      await wait(leadMs)
+
+      guest!.isBusy = false
+      await wait(60_000)
+      expect(guestsOf('web')).not.toContain(target.name)
+      expect(isWriting('web')).toBe(true)
+
+      reconnect()
+      await expectRepaired(scenario)
+    }),
+)
+
 it('does not report a VM as Ready while its migration target fails to take it over', () =>
   runScenario({}, async ({ createVm, faults, host, isWriting, run, state, until, wait }) => {
     const source = await createVm('web', 3)

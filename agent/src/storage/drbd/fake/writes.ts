@@ -169,7 +169,7 @@ function send(
 
 /**
  * A reachable replica that misses a write is marked outdated, so that it is not considered up to
- * date when the others are gone.
+ * date when the others are gone. A second primary is not (`local_disk_may_be_outdated`).
  */
 export function outdateOthers(
   group: ReplicaGroup,
@@ -179,7 +179,7 @@ export function outdateOthers(
   const reachable = reachableFrom(group, primary)
   for (const member of reachable) {
     const data = attachedMetadataOf(member)
-    if (targets.has(member) || !data || !isUpToDate(member)) continue
+    if (targets.has(member) || member.primary || !data || !isUpToDate(member)) continue
 
     data.state = 'Outdated'
 
