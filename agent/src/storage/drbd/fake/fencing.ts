@@ -34,6 +34,9 @@ export function resendFrozenWrites(group: ReplicaGroup, link: Link): void {
   const [a, b] = link.ends.map(attachedMetadataOf)
   if (!a || !b || compareGenerations(a, b) !== 'equal') return
 
+  // Two primaries refuse each other. Their marks must stay for the resync after a crash.
+  if (link.ends.every(({ primary }) => primary)) return
+
   for (const write of group.writes) {
     if (!write.primary.isFrozen || !link.ends.includes(write.primary)) continue
 
