@@ -14,6 +14,7 @@ import type {
   ObservedSnapshot,
 } from '@keelson/shared/model'
 import { sameData, shorten } from '@keelson/shared/model'
+import { withDisconnects } from './disconnects.ts'
 
 /** The observed status of all items. Entries are replaced, never mutated. */
 export interface ObservedItemStore extends ObservedItems {
@@ -60,7 +61,7 @@ export function createObservedItemStore(): ObservedItemStore {
 
       const changes = [
         replaceAll(pools, next.pools.map(truncateOrphans), ({ uid }) => uid, dampenPool),
-        replaceAll(replicas, next.replicas, ({ volumeUid }) => volumeUid, dampenReplica),
+        replaceAll(replicas, next.replicas, ({ volumeUid }) => volumeUid, mergeReplica),
         replaceAll(snapshots, next.snapshots, ({ uid }) => uid, dampenAllocation),
         replaceAll(holds, next.holds ?? [], ({ uid }) => uid, takeLatest),
         replaceAll(diskTasks, next.diskTasks ?? [], ({ id }) => id, takeLatest),
@@ -140,6 +141,10 @@ function dampenPool(previous: ObservedPool, current: ObservedPool): ObservedPool
     previous.totalBytes === current.totalBytes && previous.phase === current.phase && isSmallChange
 
   return { ...current, freeBytes: keepsPreviousValue ? previous.freeBytes : freeBytes }
+}
+
+function mergeReplica(previous: ObservedReplica, current: ObservedReplica): ObservedReplica {
+  return dampenReplica(previous, withDisconnects(previous, current))
 }
 
 /**

@@ -1,0 +1,51 @@
+/** A node that was confirmed off comes back while no coordinator is there to see it. */
+import { expect, it } from 'vitest'
+import { runScenario } from '../scenario.ts'
+import { expectRepaired } from './steps.ts'
+
+it.each([
+  [8, 2],
+  [9, 3],
+] as const)(
+  'starts no second guest if that node has lost its DRBD %i peers again meanwhile',
+  (drbd, replicas) =>
+    runScenario({ drbd }, async (scenario) => {
+      const { createVm, faults, guestsOf, run, state, until, wait, world } = scenario
+      const node = await createVm('web', replicas)
+      const peers = world.hosts.map(({ name }) => name).filter((name) => name !== node)
+      const volume = () => state().volumes.get('web-root')!.status
+      const isSeen = () =>
+        volume().replicas.some(
+          (replica) =>
+            replica.node !== node &&
+            replica.replication?.peers.some(
+              (peer) => peer.node === node && peer.connection === 'Connected',
+            ),
+        )
+
+      const powerOn = faults.powerOff(node)
+      await until(() => state().nodes.get(node)!.status.phase === 'Offline' && !isSeen())
+
+      // The peers do not hear of the failover, so they accept the node when it boots.
+      const reconnects = peers.map((peer) => faults.cutControl(peer))
+      await run('ConfirmNodeOff', { node, why: '' })
+
+      const startCoordinator = faults.stopCoordinator()
+      faults.cutControl(node)
+      powerOn()
+      for (const reconnect of reconnects) reconnect()
+      await until(() => guestsOf('web').includes(node))
+
+      faults.cutReplication(node)
+      await wait(500)
+      startCoordinator()
+      await wait(20_000)
+
+      expect(state().nodes.get(node)!.status.confirmedOff).toBeUndefined()
+
+      // A frozen guest cannot shut down, so it uses up its grace period.
+      faults.repair()
+      await wait(120_000)
+      await expectRepaired(scenario)
+    }),
+)
