@@ -140,28 +140,27 @@ function isRefusedByEnough(state: StateView, volume: Volume, node: string): bool
 
 /**
  * Two primaries of DRBD 8.4 that have lost each other cannot reconnect, and a frozen one cannot be
- * demoted. The detached one is therefore told to fail its pending I/O.
+ * demoted. The detached or replaced one is therefore told to fail its pending I/O.
  */
 export function separateFrozenPrimaries(state: StateView, volume: Volume): Volume {
-  const { discardingNode } = volume.status
-  const writers = activeWriters(volume)
-  const detached = writers.find(({ stage }) => stage === 'Detaching')
-  if (!detached || writers.length < 2 || discardingNode !== undefined) return volume
-  if (findSoleCopy(volume, detached.node)) return volume
-
-  // Without a grant, it has completed no write that the other one lacks.
-  const [own, other] = [detached, writers.find((writer) => writer !== detached)!].map(({ node }) =>
-    findReplica(volume, node),
-  )
+  const { discardingNode, writers = [] } = volume.status
+  if (discardingNode !== undefined) return volume
 
   const isComplete = (replica: Replica | undefined): boolean =>
     replica !== undefined && isFresh(state, replica) && replica.replication?.disk === 'UpToDate'
 
-  const isFrozen = isComplete(own) && own?.replication?.suspended.includes('fencing')
+  const frozen = writers.find(({ node, stage }) => {
+    // Without a grant, it has completed no write that the other one lacks.
+    if (stage === 'Waiting' || stage === 'Attached' || findSoleCopy(volume, node)) return false
 
-  return isFrozen && isComplete(other)
-    ? withStatus(volume, { discardingNode: detached.node })
-    : volume
+    const own = findReplica(volume, node)
+    if (!isComplete(own) || !own?.replication?.suspended.includes('fencing')) return false
+
+    const other = activeWriters(volume).find((writer) => writer.node !== node)
+    return other !== undefined && isComplete(findReplica(volume, other.node))
+  })
+
+  return frozen ? withStatus(volume, { discardingNode: frozen.node }) : volume
 }
 
 /** Lets an attached node write once no other may, and it is proven to read current data. */
