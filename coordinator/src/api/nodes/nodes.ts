@@ -50,7 +50,7 @@ export function nodeHandlers(
 
     async deleteNode({ acceptDataLoss, dryRun, lost, name }, context) {
       const { submit, term } = authorizeMutation(current, context)
-      if (lost) requirePeersHeard(term, name)
+      if (lost && !dryRun) requirePeersHeard(term, name)
 
       const named = { node: name, dryRun }
       const { outcome } = await (lost

@@ -99,7 +99,7 @@ export function poolHandlers(
     async deleteStoragePool(request, context) {
       const { submit, term } = authorizeMutation(current, context)
       const before = findPool(term.pipeline.state, request.name, request.node)
-      if (request.lost) requirePeersHeard(term, before.spec.node)
+      if (request.lost && !request.dryRun) requirePeersHeard(term, before.spec.node)
 
       const { outcome, record } = await submit('DeletePool', request)
       return { storagePool: presentRecord(term, pools, record('pool', outcome.name) ?? before) }
