@@ -161,6 +161,9 @@ it('resyncs a write that a migration target missed when its link to the diskless
     const reconnect = faults.cutLink(source, target)
     await wait(3_000)
     reconnect()
+
+    // DRBD does not resync a primary, so the target has to step down first.
+    await until(() => host(target).replicated.list()[0]?.role === 'Secondary')
     await wait(10_000)
 
     faults.isolate(other)

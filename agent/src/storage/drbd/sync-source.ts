@@ -68,8 +68,8 @@ export function awaitsSyncSource(
 }
 
 /**
- * Whether a new configuration must leave the disk detached. A running primary of DRBD 9 gets it only
- * in the step `attach`, which first refuses the absent replicas.
+ * Whether a new configuration must leave the disk detached. A running primary of DRBD 9 gets it
+ * only in the step `attach`, which first refuses the absent replicas.
  */
 export function keepsDiskDetached(
   profile: DrbdProfile,
