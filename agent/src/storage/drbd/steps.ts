@@ -60,7 +60,7 @@ export const STEPS: Readonly<Record<StepName, Step>> = {
   holdResume,
   endResumeHold,
   makeMetadata,
-  configure: (resource) => configureResource(resource),
+  configure: configureResource,
   attach: (resource) => withBackoff(resource, 'attach', () => attach(resource)),
   detach,
   remember: (resource) => resource.remember(findRecordUpdates(planInputOf(resource)) ?? {}),

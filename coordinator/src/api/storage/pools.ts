@@ -1,5 +1,4 @@
 /** The gRPC handlers of StoragePoolService. */
-
 import type { StoragePoolServiceService } from '@keelson/shared/api'
 import { poolSpecCodec, required } from '@keelson/shared/codec'
 import { KeelsonError } from '@keelson/shared/errors'
