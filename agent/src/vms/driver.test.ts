@@ -284,7 +284,7 @@ describe('the VM driver', () => {
     expect(node.libvirt.virsh('domstate', web)).toContain('running')
   })
 
-  it('after a node boots without a coordinator, starts its VMs in priority order once their DRBD peers allow it', async () => {
+  it('after a node boots, starts its VMs in priority order, and replicated ones only with a coordinator', async () => {
     const [first, last] = [uidOf(5), uidOf(6)]
     const wanted = [
       vm(last, { disks: [], stopSeconds: 0 }),
@@ -301,16 +301,16 @@ describe('the VM driver', () => {
     node.tell({
       items: wanted,
       isCoordinatorConnected: false,
-      standings: { db: { peerVerdict: 'Unknown' } },
+      standings: { db: { isReplicated: true } },
     })
     await expect.poll(() => node.told(first)?.message).toMatch('may have failed over')
     await expect.poll(() => node.told(last)?.message).toMatch('starts after db')
-    node.tell({ standings: { db: { peerVerdict: 'Given' } } })
+    node.tell({ isCoordinatorConnected: true })
     await expect.poll(() => state(last)).toMatchObject({ state: 'Running' })
 
     const scores = () => [first, last].map((uid) => node.libvirt.scoreOf(uid))
     await expect.poll(scores).toEqual([100, 1_000])
-    node.tell({ items: [absent(first), absent(last)], isCoordinatorConnected: true })
+    node.tell({ items: [absent(first), absent(last)] })
 
     for (const uid of [first, last]) {
       await expect.poll(() => node.told(uid)).toMatchObject({ phase: 'Absent' })

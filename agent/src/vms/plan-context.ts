@@ -23,6 +23,8 @@ export interface RunPermission {
   readonly secondary?: string | undefined
   /** A volume of the VM whose replica on this node has been replaced. */
   readonly replaced?: string | undefined
+  /** The VM's volumes that use DRBD, and so let another node run it. */
+  readonly replicatedVolumes?: readonly string[]
   /** The VM's volumes that need quorum. */
   readonly quorumVolumes?: readonly string[]
   /** Since when this node has been Primary, with quorum, on all `quorumVolumes`. */

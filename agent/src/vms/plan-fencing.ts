@@ -100,26 +100,27 @@ function whyMayRunElsewhere(
 
 /**
  * Returns why a stopped VM may not start on this node yet, or undefined if it may. `peerVerdict` is
- * "Refused" if `volume` has no quorum here, and "Unknown" if its DRBD peers have not confirmed that
- * this node may use it.
+ * "Refused" if `volume` has no quorum here.
  */
 function whyStartBlocked(
   {
     after: higherPriorityVm,
     peerVerdict,
     isCoordinatorConnected,
+    replicatedVolumes = [],
     secondary: secondaryVolume,
     volume,
   }: RunPermission,
   isFirstStartSinceBoot: boolean,
 ) {
-  if (peerVerdict === 'Refused') {
-    return `waiting for volume ${volume} to have quorum on the VM's node`
+  // This node may be recorded as powered off, which lets the VM start elsewhere at any moment. Only
+  // a session ends that record: the DRBD peers may not have heard of it, and accept this node.
+  if (isFirstStartSinceBoot && replicatedVolumes.length > 0 && !isCoordinatorConnected) {
+    return 'may have failed over while its node was off: waiting for a coordinator'
   }
 
-  // While this node was off, it may have been fenced and the VM started elsewhere.
-  if (isFirstStartSinceBoot && peerVerdict === 'Unknown' && !isCoordinatorConnected) {
-    return `may have failed over: waiting for a coordinator or the peers of volume ${volume}`
+  if (peerVerdict === 'Refused') {
+    return `waiting for volume ${volume} to have quorum on the VM's node`
   }
 
   // Quorum is not enough: a node that rejoins after a failover has quorum, while the VM's new node

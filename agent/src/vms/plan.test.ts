@@ -161,16 +161,17 @@ it.each([
 )
 
 describe('the permission to run a VM', () => {
-  const alone = { isCoordinatorConnected: false, peerVerdict: 'Unknown', volume: 'root' } as const
+  const alone = { isCoordinatorConnected: false, peerVerdict: 'Given', volume: 'root' } as const
+  const replicated = { ...alone, replicatedVolumes: ['root'] } as const
   const refused = { ...alone, peerVerdict: 'Refused' } as const
 
   it.each([
-    [alone, 'boot-1', 'may have failed over'],
-    [alone, 'boot-2', ''],
-    [{ ...alone, isCoordinatorConnected: true }, 'boot-1', ''],
-    [{ ...alone, peerVerdict: 'Given' }, 'boot-1', ''],
-    [{ ...alone, peerVerdict: 'Given', secondary: 'root' }, 'boot-1', 'waiting for volume root to'],
-    [{ ...alone, peerVerdict: 'Given', after: 'db' }, 'boot-1', 'starts after db'],
+    [replicated, 'boot-1', 'may have failed over'],
+    [replicated, 'boot-2', ''],
+    [{ ...replicated, isCoordinatorConnected: true }, 'boot-1', ''],
+    [alone, 'boot-1', ''],
+    [{ ...alone, secondary: 'root' }, 'boot-1', 'waiting for volume root to'],
+    [{ ...alone, after: 'db' }, 'boot-1', 'starts after db'],
     [
       { ...refused, isCoordinatorConnected: true },
       'boot-2',

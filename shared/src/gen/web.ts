@@ -4016,7 +4016,6 @@ const PeerStateShape: Shape = {
   disk: '',
   replication: '',
   outOfSyncBytes: 0,
-  disconnects: { maybe: 0 },
 }
 
 const ReplicaMoveShape: Shape = {

@@ -1,13 +1,13 @@
 /** A node that was confirmed off comes back while no coordinator is there to see it. */
 import { expect, it } from 'vitest'
 import { runScenario } from '../scenario.ts'
-import { expectRepaired } from './steps.ts'
+import { expectRepaired, kernelOf } from './steps.ts'
 
 it.each([
   [8, 2],
   [9, 3],
 ] as const)(
-  'starts no second guest if that node has lost its DRBD %i peers again meanwhile',
+  'starts no guest on that node, although its DRBD %i peers accept it',
   (drbd, replicas) =>
     runScenario({ drbd }, async (scenario) => {
       const { createVm, faults, guestsOf, run, state, until, wait, world } = scenario
@@ -34,18 +34,18 @@ it.each([
       faults.cutControl(node)
       powerOn()
       for (const reconnect of reconnects) reconnect()
-      await until(() => guestsOf('web').includes(node))
+      await until(() => kernelOf(scenario, node)?.role === 'Primary')
+      await wait(120_000)
+      expect(guestsOf('web')).toEqual([])
 
+      // No report tells of that visit, so the failover goes ahead at once.
       faults.cutReplication(node)
       await wait(500)
       startCoordinator()
-      await wait(20_000)
+      await until(() => guestsOf('web').length > 0)
+      expect(peers).toContain(guestsOf('web')[0])
 
-      expect(state().nodes.get(node)!.status.confirmedOff).toBeUndefined()
-
-      // A frozen guest cannot shut down, so it uses up its grace period.
       faults.repair()
-      await wait(120_000)
       await expectRepaired(scenario)
     }),
 )

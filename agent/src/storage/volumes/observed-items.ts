@@ -14,7 +14,6 @@ import type {
   ObservedSnapshot,
 } from '@keelson/shared/model'
 import { sameData, shorten } from '@keelson/shared/model'
-import { withDisconnects } from './disconnects.ts'
 
 /** The observed status of all items. Entries are replaced, never mutated. */
 export interface ObservedItemStore extends ObservedItems {
@@ -61,7 +60,7 @@ export function createObservedItemStore(): ObservedItemStore {
 
       const changes = [
         replaceAll(pools, next.pools.map(truncateOrphans), ({ uid }) => uid, dampenPool),
-        replaceAll(replicas, next.replicas, ({ volumeUid }) => volumeUid, mergeReplica),
+        replaceAll(replicas, next.replicas, ({ volumeUid }) => volumeUid, dampenReplica),
         replaceAll(snapshots, next.snapshots, ({ uid }) => uid, dampenAllocation),
         replaceAll(holds, next.holds ?? [], ({ uid }) => uid, takeLatest),
         replaceAll(diskTasks, next.diskTasks ?? [], ({ id }) => id, takeLatest),
@@ -141,10 +140,6 @@ function dampenPool(previous: ObservedPool, current: ObservedPool): ObservedPool
     previous.totalBytes === current.totalBytes && previous.phase === current.phase && isSmallChange
 
   return { ...current, freeBytes: keepsPreviousValue ? previous.freeBytes : freeBytes }
-}
-
-function mergeReplica(previous: ObservedReplica, current: ObservedReplica): ObservedReplica {
-  return dampenReplica(previous, withDisconnects(previous, current))
 }
 
 /**

@@ -10,15 +10,9 @@ it.each([
   ['is not up', { peers, quorum: true }, undefined, 'Unknown'],
   ['has quorum', { peers, quorum: true }, { quorum: true, peers: [linked('n2')] }, 'Given'],
   ['has lost quorum', { peers, quorum: true }, { quorum: false, peers: [] }, 'Refused'],
-  [
-    'has quorum off and lacks a peer',
-    { peers },
-    { quorum: true, peers: [linked('n2')] },
-    'Unknown',
-  ],
-  ['has quorum off and all peers', { peers }, { peers: [linked('n2'), linked('n3')] }, 'Given'],
+  ['needs no quorum', { peers }, { quorum: false, peers: [] }, 'Given'],
 ])(
-  'decides from quorum and peer connections whether this node may use a volume that %s',
+  'decides from quorum whether this node may use a volume that %s',
   (_, wanted, seen, peerVerdict) => {
     const replica = { volume: 'root', volumeUid: 'a', intent: 'Present', replication: wanted }
     const observed = new Map([['a', { replication: seen } as unknown as ObservedReplica]])

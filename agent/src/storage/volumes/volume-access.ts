@@ -71,23 +71,19 @@ const BEING_REMOVED: LocalVolumeAccess = {
 /**
  * Returns whether a volume's DRBD peers permit its use on this node:
  *
- * - `Given`: the volume is unreplicated, or this node has quorum. If quorum is disabled or not
- *   reported, all peers must be connected instead.
- * - `Refused`: quorum is enabled, and this node lacks it.
- * - `Unknown`: quorum does not decide, and a peer is disconnected.
+ * - `Given`: the volume needs no quorum, or this node has it.
+ * - `Refused`: the volume needs quorum, and this node lacks it.
+ * - `Unknown`: the volume needs quorum, and DRBD has not reported it.
  */
 function peerVerdictOf(
   { replication }: DesiredReplica,
   status: ObservedReplica | undefined,
 ): PeerVerdict {
-  if (!replication) return 'Given'
+  if (!replication?.quorum) return 'Given'
 
-  const isQuorumEnabled = replication.quorum
-  const { peers = [], quorum: hasQuorum } = status?.replication ?? {}
-  if (isQuorumEnabled && hasQuorum !== undefined) return hasQuorum ? 'Given' : 'Refused'
-
-  const connectedNodes = new Set(peers.filter(isLinked).map(({ node }) => node))
-  return replication.peers.every(({ node }) => connectedNodes.has(node)) ? 'Given' : 'Unknown'
+  const hasQuorum = status?.replication?.quorum
+  if (hasQuorum === undefined) return 'Unknown'
+  return hasQuorum ? 'Given' : 'Refused'
 }
 
 /**

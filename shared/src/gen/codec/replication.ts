@@ -31,7 +31,6 @@ export const peerStateCodec = to.record<pb.PeerState, model.PeerState>({
   disk: to.text,
   replication: to.text,
   outOfSyncBytes: to.int64,
-  disconnects: to.optional(to.number),
 })
 
 export const replicationStateCodec = to.record<pb.ReplicationState, model.ReplicationState>({

@@ -51,8 +51,6 @@ export interface PeerState {
   readonly replication: string
   /** Bytes that differ, as far as is known. */
   readonly outOfSyncBytes: number
-  /** How often the connection has ended since the node's agent started; absent if never. */
-  readonly disconnects?: number
 }
 
 /** DRBD state of a volume on one node. */

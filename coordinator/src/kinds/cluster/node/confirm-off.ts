@@ -4,7 +4,7 @@
  * or DRBD reconnects.
  */
 
-import { isLinked, type Node, type ObservedReplica, type PeerState } from '@keelson/shared/model'
+import { isLinked, type Node, type ObservedReplica } from '@keelson/shared/model'
 import { createDraft, type Draft, type StateView } from '../../../state/index.ts'
 import type { CommandOf, Decision, ReleasedWorkloads } from '../../common/command.ts'
 import { currentOffConfirmation, findNode } from '../../common/lookup.ts'
@@ -64,41 +64,24 @@ function withVmsThatFailOver(
 }
 
 /**
- * Ends the confirmation of each node to which `reporter` has had a DRBD connection since its last
- * report. Such a node runs again, and may go on after that connection breaks, even if its agent
- * never reconnects.
+ * Ends the confirmation of each node to which `reporter` has a DRBD connection. Such a node runs
+ * again, and may go on writing after that connection breaks, even if its agent never reconnects.
  */
 export function revokeOffConfirmations(
   draft: Draft,
   reporter: string,
-  { replication, volumeUid }: ObservedReplica,
+  { replication }: ObservedReplica,
 ): void {
-  for (const peer of replication?.peers ?? []) {
+  for (const peer of replication?.peers.filter(isLinked) ?? []) {
     const node = draft.get('node', peer.node)
     if (!node || !currentOffConfirmation(node)) continue
-    if (!isLinked(peer) && !hasComeAndGone(draft.state, reporter, volumeUid, peer)) continue
 
     const { confirmedOff: _, ...status } = node.status
     draft.put('node', peer.node, { ...node, status })
 
-    const message = `no longer counts as powered off: ${reporter} ${isLinked(peer) ? 'has' : 'had'} a DRBD connection to it`
+    const message = `no longer counts as powered off: ${reporter} has a DRBD connection to it`
     draft.event('Warning', 'NodeOffConfirmationRevoked', `node/${peer.node}`, message)
   }
-}
-
-/** Whether more connections to the peer have ended than the stored report knew of. */
-function hasComeAndGone(
-  state: StateView,
-  reporter: string,
-  volumeUid: string,
-  { disconnects = 0, node }: PeerState,
-): boolean {
-  const volume = state.volumes.get(state.nodeIndex.volumeByUid(volumeUid) ?? '')
-  const known = volume?.status.replicas
-    .find((replica) => replica.node === reporter)
-    ?.replication?.peers.find((peer) => peer.node === node)
-
-  return known !== undefined && disconnects > (known.disconnects ?? 0) + Number(isLinked(known))
 }
 
 /** FAILED_PRECONDITION unless the node is Offline and no DRBD peer is connected to it. */

@@ -41,7 +41,7 @@ export function migrationOverrides(
 
   // No live migration is running, but the VM must not start while another node may still run it.
   if (target === undefined) {
-    const holder = holderOf(state, { name, node }) ?? returnedHolderOf(state, vm)
+    const holder = holderOf(state, { name, node })
     return holder === undefined ? undefined : { move: { role: 'Waits', peer: { node: holder } } }
   }
 
@@ -99,23 +99,6 @@ function holderOf(
   // The recorded node has removed the VM or is fenced, but a third node may still have the VM.
   return findHolder(state, assignment)
 }
-
-/**
- * A former node of a VM that has yet to start, if it may run the VM again: its confirmation as
- * powered off can end after the failover has relied on it.
- */
-function returnedHolderOf(state: StateView, { meta, status }: VirtualMachine): string | undefined {
-  if (status.phase !== 'Starting') return undefined
-
-  return leavingByVm(state.table('hostItem'), meta.name)
-    .map(({ node }) => node)
-    .sort()
-    .find((node) => node !== status.node && mayHoldVm(state, meta.name, node))
-}
-
-const leavingByVm = createGrouping(({ isLeaving, kind, name }: AssignmentRecord) =>
-  kind === 'machine' && isLeaving ? name : '',
-)
 
 /** The first node, other than the assignment's own node, that may still run the VM. */
 function findHolder(state: StateView, { name, node }: AssignmentRecord): string | undefined {
@@ -226,11 +209,7 @@ export function recordMigrationFailure(
 /** The VMs whose node is waiting for another node, which may still run them, to remove them. */
 export function vmsAwaitingRelease(state: StateView): readonly string[] {
   const assignments = [...state.table('hostItem').values()]
-  return assignments.flatMap(({ heldBy, isLeaving, name }) => {
-    const vm = isLeaving ? state.virtualMachines.get(name) : undefined
-    const hasHolder = heldBy !== undefined || (vm && returnedHolderOf(state, vm) !== undefined)
-    return hasHolder ? name : []
-  })
+  return assignments.flatMap(({ heldBy, name }) => (heldBy === undefined ? [] : name))
 }
 
 /** How long a dual-primary attachment lasts unless it is renewed. */

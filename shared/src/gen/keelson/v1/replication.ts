@@ -440,8 +440,6 @@ export interface PeerState {
   replication: string;
   /** Bytes that differ, as far as is known. */
   outOfSyncBytes: bigint;
-  /** How often the connection has ended since the node's agent started; absent if never. */
-  disconnects?: number | undefined;
 }
 
 /** DRBD capabilities of a node. */
@@ -1035,7 +1033,7 @@ export const ReplicationState: MessageFns<ReplicationState> = {
 };
 
 function createBasePeerState(): PeerState {
-  return { node: "", connection: "", role: "", disk: "", replication: "", outOfSyncBytes: 0n, disconnects: undefined };
+  return { node: "", connection: "", role: "", disk: "", replication: "", outOfSyncBytes: 0n };
 }
 
 export const PeerState: MessageFns<PeerState> = {
@@ -1060,9 +1058,6 @@ export const PeerState: MessageFns<PeerState> = {
         throw new globalThis.Error("value provided for field message.outOfSyncBytes of type uint64 too large");
       }
       writer.uint32(48).uint64(message.outOfSyncBytes);
-    }
-    if (message.disconnects !== undefined) {
-      writer.uint32(56).uint32(message.disconnects);
     }
     return writer;
   },
@@ -1128,14 +1123,6 @@ export const PeerState: MessageFns<PeerState> = {
             message.outOfSyncBytes = reader.uint64() as bigint;
             continue;
           }
-          case 7: {
-            if (tag !== 56) {
-              break;
-            }
-
-            message.disconnects = reader.uint32();
-            continue;
-          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1160,7 +1147,6 @@ export const PeerState: MessageFns<PeerState> = {
         : isSet(object.out_of_sync_bytes)
         ? BigInt(object.out_of_sync_bytes)
         : 0n,
-      disconnects: isSet(object.disconnects) ? globalThis.Number(object.disconnects) : undefined,
     };
   },
 
@@ -1184,9 +1170,6 @@ export const PeerState: MessageFns<PeerState> = {
     if (message.outOfSyncBytes !== 0n) {
       obj.outOfSyncBytes = message.outOfSyncBytes.toString();
     }
-    if (message.disconnects !== undefined) {
-      obj.disconnects = Math.round(message.disconnects);
-    }
     return obj;
   },
 
@@ -1203,7 +1186,6 @@ export const PeerState: MessageFns<PeerState> = {
     message.outOfSyncBytes = (object.outOfSyncBytes !== undefined && object.outOfSyncBytes !== null)
       ? BigInt(object.outOfSyncBytes)
       : 0n;
-    message.disconnects = object.disconnects ?? undefined;
     return message;
   },
 };
