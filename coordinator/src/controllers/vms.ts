@@ -4,6 +4,7 @@ import type { VirtualMachine } from '@keelson/shared/model'
 import type { Clock } from '@keelson/shared/runtime'
 import {
   type Admission,
+  disklessVmsToMigrate,
   hasStalePhase,
   nodesAwaitingVms,
   stopsOnPoweredOffNodes,
@@ -39,6 +40,7 @@ export function createVmController(deps: VmDeps): () => Promise<void> {
   const { state } = pipeline
   const inTurn = createRoundRobin<string>(VMS_PER_PASS)
   const searching = createRoundRobin<string>(SEARCHES_PER_PASS)
+  const nextDiskless = createRoundRobin<string>(1)
   let lookedUpTo: number | undefined
 
   return async () => {
@@ -54,6 +56,11 @@ export function createVmController(deps: VmDeps): () => Promise<void> {
       await isolate(deps, `node/${node}`, () =>
         pipeline.submit(admission.plain('ReturnVms', ACTOR, { node })),
       )
+    }
+
+    // One VM per pass, in turn, so that one that fits on no replica's node blocks no other.
+    for (const name of nextDiskless(disklessVmsToMigrate(state))) {
+      await isolate(deps, `vm/${name}`, () => migrateToReplica(deps, name))
     }
 
     const names = state.virtualMachines.sortedIds()
@@ -84,6 +91,11 @@ export function failOver({ admission, pipeline }: VmDeps, release: Release): Pro
 /** Finishes the stop or deletion of a VM, unless its node has returned meanwhile. */
 export function finishStop({ admission, pipeline }: VmDeps, release: Release): Promise<void> {
   return ignoreRefusal(pipeline.submit(admission.plain('FinishVmStop', ACTOR, release)))
+}
+
+function migrateToReplica({ admission, pipeline }: VmDeps, name: string): Promise<void> {
+  const request = { name, toNode: '', movesNoReplicas: true }
+  return ignoreRefusal(pipeline.submit(admission.plain('MoveVirtualMachine', ACTOR, request)))
 }
 
 async function ignoreRefusal(submitted: Promise<unknown>): Promise<void> {

@@ -246,13 +246,50 @@ it('brings the volumes of a group onto common nodes', () =>
     expect(disksOf(scenario, 'a')).toEqual(disksOf(scenario, 'b'))
   }))
 
-it('keeps a diskless writer running under local access, and names the move that ends that', () =>
-  runScenario({}, async (scenario) => {
-    const [, , node = ''] = await createRemoteVm(scenario)
-    await migrateVm(scenario, node)
+/** Runs the VM on a node without a replica, and then takes remote access from its class. */
+async function leaveDisklessVm(scenario: Scenario): Promise<string> {
+  const [, , node = ''] = await createRemoteVm(scenario)
+  await migrateVm(scenario, node)
 
-    const { access: _, ...spec } = scenario.state().classes.get(REMOTE_CLASS)!.spec
-    await scenario.run('UpdateClass', { name: REMOTE_CLASS, spec, expectedResourceVersion: 0 })
+  const { access: _, ...spec } = scenario.state().classes.get(REMOTE_CLASS)!.spec
+  await scenario.run('UpdateClass', { name: REMOTE_CLASS, spec, expectedResourceVersion: 0 })
+  return node
+}
+
+const migrationsOf = ({ state }: Scenario): string[] =>
+  [...state().operations.values()].flatMap(({ kind, phase }) =>
+    kind === 'VirtualMachineMove' ? phase : [],
+  )
+
+it('live-migrates a diskless VM to a replica under local access', () =>
+  runScenario({}, async (scenario) => {
+    await leaveDisklessVm(scenario)
+    const { startedAt } = scenario.state().virtualMachines.get('web')!.status
+    await untilIdle(scenario)
+
+    const [node = ''] = scenario.guestsOf('web')
+    expect([kernelOf(scenario, node)?.disk, findingsOf(scenario)]).toEqual(['UpToDate', []])
+    expect(migrationsOf(scenario)).toEqual(['Succeeded', 'Succeeded'])
+    expect(scenario.state().virtualMachines.get('web')!.status.startedAt).toBe(startedAt)
+  }))
+
+it('does not repeat that migration once it has been cancelled', () =>
+  runScenario({}, async (scenario) => {
+    const { guestsOf, run, state, until, wait } = scenario
+    const node = await leaveDisklessVm(scenario)
+    const migration = () => state().runningOperation('VirtualMachineMove', 'vm/web')
+    await until(() => migration() !== undefined, 5)
+
+    await run('CancelOperation', { name: migration()!.meta.name })
+    await wait(120_000)
+
+    expect([guestsOf('web'), migrationsOf(scenario).length]).toEqual([[node], 2])
+  }))
+
+it('keeps a diskless VM where it is while healing is off, and names the move', () =>
+  runScenario({}, async (scenario) => {
+    await scenario.run('UpdateSettings', { values: { 'replication.heal': false } })
+    const node = await leaveDisklessVm(scenario)
     await scenario.wait(60_000)
     expect([scenario.guestsOf('web'), scenario.isWriting('web')]).toEqual([[node], true])
 

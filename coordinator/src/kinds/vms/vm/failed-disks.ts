@@ -8,7 +8,7 @@ import { replicasWithAllWrites } from '../../storage/replica/current-replicas.ts
 import { isInFailedPool } from '../../storage/replica/failed-pools.ts'
 import { findReplica } from '../../storage/replica/status.ts'
 import { LIBVIRT } from './libvirt.ts'
-import { whyNotLiveMigratable } from './migratability.ts'
+import { hasLastMigrationFailed, whyNotLiveMigratable } from './migratability.ts'
 
 function hasFailedUnderWriter(replica: Replica): boolean {
   const { disk = '', role } = replica.replication ?? {}
@@ -50,11 +50,5 @@ export function mayLeaveFailedDiskLive(state: StateView, vm: VirtualMachine): bo
     replicasWithAllWrites(state, volume).length >= 2 &&
     !isInFailedPool(state, findReplica(volume, vm.status.node)!)
 
-  const [lastMigration] = [...state.operations.values()]
-    .filter(
-      ({ kind, subject }) => kind === 'VirtualMachineMove' && subject === `vm/${vm.meta.name}`,
-    )
-    .sort((a, b) => (b.finishedAt ?? 0) - (a.finishedAt ?? 0))
-
-  return volumes.every(canShare) && (lastMigration?.phase ?? 'Succeeded') === 'Succeeded'
+  return volumes.every(canShare) && !hasLastMigrationFailed(state, vm.meta.name)
 }

@@ -73,6 +73,8 @@ declare module '../../common/command.ts' {
       readonly allowRestart?: boolean
       /** The VM's node has been without quorum on its volumes for the whole failover delay. */
       readonly isOutvoted?: boolean
+      /** The target must have the VM's replicas already. */
+      readonly movesNoReplicas?: boolean
       /** Moves the VM's single-replica disks to the target first. */
       readonly withLocalDisks?: boolean | undefined
       readonly diskBandwidthBytesPerSecond?: number

@@ -134,3 +134,12 @@ export function liveMigrationTarget(state: StateView, vm: VmRecord): string | un
   const isLive = !whyNotLiveMigratable(state, vm) && !whyNotMigratableTo(state, vm, targetNode)
   return isLive ? targetNode : undefined
 }
+
+/** Whether the VM's last migration failed or was cancelled. None is then repeated automatically. */
+export function hasLastMigrationFailed(state: StateView, name: string): boolean {
+  const [last] = [...state.operations.values()]
+    .filter(({ kind, subject }) => kind === 'VirtualMachineMove' && subject === `vm/${name}`)
+    .sort((a, b) => (b.finishedAt ?? 0) - (a.finishedAt ?? 0))
+
+  return (last?.phase ?? 'Succeeded') !== 'Succeeded'
+}

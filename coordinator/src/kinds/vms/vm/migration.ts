@@ -113,10 +113,7 @@ export function decideMoveVirtualMachine(
 }
 
 type MigrationRequest = Omit<CommandOf<'MoveVirtualMachine'>, 'type'> &
-  Pick<DiskMoveOptions, 'vacatesNode'> & {
-    /** The target must have the VM's replicas already. */
-    readonly movesNoReplicas?: boolean
-  }
+  Pick<DiskMoveOptions, 'vacatesNode'>
 
 /**
  * Migrates or fails over a VM within a larger decision. Any refusal precedes the first write.
