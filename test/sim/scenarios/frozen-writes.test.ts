@@ -105,3 +105,26 @@ it('keeps the frozen source of a migration primary when it meets the third repli
     expect(kernelOf(scenario, source)?.role).toBe('Primary')
     await expectRepaired(scenario)
   }))
+
+it('records no split brain between two primaries of DRBD 8.4 that froze before they wrote', () =>
+  runScenario({ drbd: 8 }, async (scenario) => {
+    const { createVm, faults, run, until, wait } = scenario
+    const from = await createVm('web', 2)
+    const to = nodesOf(scenario, 'web-root').find((node) => node !== from)!
+    await run('MoveVirtualMachine', { name: 'web', toNode: to })
+    await until(() => kernelOf(scenario, to)?.role === 'Primary', 1)
+
+    // The target does not hear that it is to step down, so the two meet again as primaries.
+    const startCoordinator = faults.stopCoordinator()
+    const reconnect = faults.cutLink(from, to)
+    await wait(2_000)
+    reconnect()
+    await wait(4_000)
+    expect([from, to].map((node) => kernelOf(scenario, node)?.role)).toEqual(['Primary', 'Primary'])
+
+    startCoordinator()
+    await expectRepaired(scenario)
+
+    const { conditions } = statusOf(scenario, 'web-root')
+    expect(conditions.map(({ type }) => type)).not.toContain('SplitBrain')
+  }))

@@ -157,6 +157,9 @@ function haveDiverged(replica: Replica, other: Replica): boolean {
   const sides = [replica, other]
   if (sides.some(({ replication }) => replication?.disk === 'Inconsistent')) return false
 
+  // A primary that froze as it lost its peer has completed no write of its own.
+  if (isFrozenUnchanged(replica, other) || isFrozenUnchanged(other, replica)) return false
+
   // If neither side reports a quorum state, the dropped connection is the only evidence.
   if (sides.every(({ replication }) => replication?.quorum === undefined)) return true
 
@@ -165,6 +168,11 @@ function haveDiverged(replica: Replica, other: Replica): boolean {
 
   // In a split brain, each side has changes that the other lacks.
   return outOfSyncBytes(replica, other.node) > 0 && outOfSyncBytes(other, replica.node) > 0
+}
+
+function isFrozenUnchanged(replica: Replica, other: Replica): boolean {
+  const isFrozen = replica.replication?.suspended.includes('fencing') ?? false
+  return isFrozen && outOfSyncBytes(replica, other.node) === 0
 }
 
 function lacksQuorum({ replication }: Replica): boolean {
