@@ -30,9 +30,11 @@ export function mayHaveOnlyCopy(world: World, volume: Volume, node: string): boo
     !soleCopies.some((one) => one.remote && one.node !== writer && isInRemoteClass(world, record))
   if (complete.some(removesDoubt)) return false
 
-  // DRBD 8.4 calls a disk that came up alone Consistent. It may have failed under this writer.
+  // DRBD 8.4 calls a disk that came up alone Consistent. It may have failed under this writer, and
+  // nobody can ask a fenced node whether it obeyed the order to become one.
   const uid = contentUidOf(volume)
   const isWriter =
+    record.status.writers?.some((writer) => writer.node === node && writer.stage !== 'Waiting') ||
     record.status.attachments?.some((attachment) => attachment.node === node) ||
     world.host(node).promotions.mayBePrimary(uid)
   if (
