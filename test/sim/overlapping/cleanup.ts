@@ -66,6 +66,9 @@ export async function deleteDestroyedNode(run: Run, node: string): Promise<strin
   }
 
   const withoutData = lost.filter((name) => {
+    // The list also has snapshots.
+    if (!state.volumes.has(name)) return false
+
     const copies = copiesOf({ uids: [contentUidOf(state.volumes.get(name)!)] }, world.hosts)
     return !copies.some((copy) => copy.node !== node && isConsistent(copy))
   })
