@@ -142,11 +142,13 @@ it("the API server accepts the objects generated for each app's example spec, al
         checked.add(text)
 
         const collection = collections.get(`${object.apiVersion} ${object.kind}`)
-        const { body, status } = await layer(
-          'POST',
-          `${collection}?dryRun=All&fieldValidation=Strict`,
-          object,
-        )
+
+        // The layer may bind only a role that exists, so roles are really created.
+        const isRole = object.kind.endsWith('Role')
+        if (isRole) await ask('DELETE', `${collection}/${object.metadata.name}`)
+
+        const query = `fieldValidation=Strict${isRole ? '' : '&dryRun=All'}`
+        const { body, status } = await layer('POST', `${collection}?${query}`, object)
         if (status !== 201) problems.add(`${app.kind} ${path}: ${object.kind}: ${body.message}`)
       }
     }

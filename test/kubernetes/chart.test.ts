@@ -20,6 +20,12 @@ async function printed(program: string, args: readonly string[]): Promise<Object
   ])
 
   const objects = parseAllDocuments(text).map((document) => document.toJS())
+
+  // Kustomize does not know that these kinds have no namespace, and the API server ignores it.
+  for (const { kind, metadata } of objects) {
+    if (kind.startsWith('ValidatingAdmissionPolicy')) delete metadata.namespace
+  }
+
   return Object.fromEntries(
     objects.map((one) => [[one.kind, one.metadata.namespace, one.metadata.name].join('/'), one]),
   )

@@ -88,6 +88,10 @@ describe('a cluster of three nodes', () => {
     ['create pods --subresource=exec -n tenant-shop', false, false],
     ['create serviceaccounts --subresource=token -n kube-system', false, false],
     ['impersonate users -A', false, false],
+    ['bind clusterroles/cluster-admin -A', false, false],
+    ['escalate clusterroles/keelson-apps -A', false, false],
+    ['escalate roles -n tenant-shop', false, false],
+    ['patch validatingadmissionpolicies/keelson-layer-scope -A', false, false],
   ])('%s: for the sidecars %s, for the layer %s', async (action, ...expected) => {
     const canDo = (account: string) =>
       kubernetes

@@ -95,6 +95,7 @@ const DEFINITIONS: Readonly<Record<Tier, readonly Definition[]>> = {
     longExcept(tests('kubernetes', 0.9, [KUBERNETES, KINDS]), [
       'test/kubernetes/chart.test.ts',
       'test/kubernetes/csi.test.ts',
+      'test/kubernetes/layer-scope.test.ts',
       'test/kubernetes/monitoring.test.ts',
       'test/kubernetes/operators.test.ts',
       'test/kubernetes/tenants.test.ts',

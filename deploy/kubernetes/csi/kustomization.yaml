@@ -8,6 +8,7 @@ resources:
   - rbac-apps.yaml
   - rbac-layer.yaml
   - rbac-machines.yaml
+  - rbac-scope.yaml
   - rbac-tenants.yaml
   - sidecar-token.yaml
   - deployment.yaml

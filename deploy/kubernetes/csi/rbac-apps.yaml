@@ -37,11 +37,10 @@ rules:
   - apiGroups: [networking.k8s.io]
     resources: [ingresses, ingressclasses, networkpolicies]
     verbs: *all
-  # Apps give their own programs rights in their namespace, and some for the whole cluster: whoever writes the
-  # file of an app decides which.
+  # Apps give their programs rights. Without `bind` and `escalate`, these can only be rights that the layer has.
   - apiGroups: [rbac.authorization.k8s.io]
     resources: [roles, rolebindings, clusterroles, clusterrolebindings]
-    verbs: [get, list, watch, create, patch, delete, bind, escalate]
+    verbs: *all
   - apiGroups:
       - addons.cluster.x-k8s.io
       - barmancloud.cnpg.io
@@ -73,6 +72,31 @@ rules:
       - source.toolkit.fluxcd.io
     resources: ["*"]
     verbs: *all
+  # Held only to be passed on to the programs of Bucket, Ingress, Kubernetes and SeaweedFS apps.
+  - apiGroups: [""]
+    resources: [secrets]
+    verbs: [update]
+  - apiGroups: [""]
+    resources: [services]
+    verbs: ["*"]
+  - apiGroups: [discovery.k8s.io]
+    resources: [endpointslices]
+    verbs: ["*"]
+  - apiGroups: [coordination.k8s.io]
+    resources: [leases]
+    verbs: [get, list, watch, create, update, delete]
+  - apiGroups: [networking.k8s.io]
+    resources: [ingresses/status]
+    verbs: [update]
+  - apiGroups: [cluster.x-k8s.io, objectstorage.k8s.io]
+    resources: ["*"]
+    verbs: [update]
+  - apiGroups: [kubevirt.io]
+    resources: [virtualmachineinstances]
+    verbs: [update]
+  - apiGroups: [subresources.kubevirt.io]
+    resources: [virtualmachines/addvolume, virtualmachines/removevolume]
+    verbs: [update]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding

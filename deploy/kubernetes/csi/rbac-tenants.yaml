@@ -48,29 +48,96 @@ rules:
   - apiGroups: [cilium.io]
     resources: [ciliumclusterwidenetworkpolicies]
     verbs: [create, patch]
+  # Named, so that the layer cannot change the policy in rbac-scope.yaml.
   - apiGroups: [admissionregistration.k8s.io]
     resources: [validatingadmissionpolicies, validatingadmissionpolicybindings]
     verbs: [get, create, patch]
-  # Roles of tenants have rights that this one lacks, such as the console of a machine.
-  - apiGroups: [rbac.authorization.k8s.io]
-    resources: [rolebindings]
-    verbs: [create, patch]
-  - apiGroups: [rbac.authorization.k8s.io]
-    resources: [clusterroles]
-    verbs: [get, create, patch]
+    resourceNames:
+      - keelson-app-in-use
+      - keelson-fields-buckets
+      - keelson-fields-clickhouses
+      - keelson-fields-custom-apps
+      - keelson-fields-etcds
+      - keelson-fields-ferretdbs
+      - keelson-fields-httpcaches
+      - keelson-fields-ingresses
+      - keelson-fields-kafkas
+      - keelson-fields-kuberneteses
+      - keelson-fields-mariadbs
+      - keelson-fields-mongodbs
+      - keelson-fields-monitorings
+      - keelson-fields-mysqls
+      - keelson-fields-natses
+      - keelson-fields-opensearches
+      - keelson-fields-postgreses
+      - keelson-fields-qdrants
+      - keelson-fields-rabbitmqs
+      - keelson-fields-redises
+      - keelson-fields-seaweedfses
+      - keelson-fields-securitygroups
+      - keelson-fields-tcpbalancers
+      - keelson-fields-tenants
+      - keelson-fields-virtualmachines
+      - keelson-fields-virtualprivateclouds
+      - keelson-fields-vmdisks
+      - keelson-fields-vminstances
+      - keelson-fields-vpns
+      - keelson-own-buckets
+      - keelson-tenant-attachments
+      - keelson-tenant-host
+      - keelson-tenant-length
+      - keelson-tenant-namespace
+      - keelson-tenant-place
+      - keelson-tenant-read-only
+      - keelson-tenant-root
+  # These roles collect others by label, which Kubernetes allows only with `escalate`. They may thus have
+  # rights that the layer lacks, which needs `bind`. rbac-scope.yaml limits both.
   - apiGroups: [rbac.authorization.k8s.io]
     resources: [clusterroles]
     verbs: [bind, escalate]
     resourceNames:
       - keelson:tenant
       - keelson:tenant:view
-      - keelson:tenant:view:base
       - keelson:tenant:use
-      - keelson:tenant:use:base
       - keelson:tenant:admin
-      - keelson:tenant:admin:base
       - keelson:tenant:super-admin
-      - keelson:tenant:super-admin:base
+  # Held only to be passed on to tenants.
+  - apiGroups: [""]
+    resources: [endpoints, events, limitranges]
+    verbs: [get, list, watch]
+  - apiGroups: [""]
+    resources: [events, pods]
+    verbs: [delete]
+  - apiGroups: [""]
+    resources: [pods/log]
+    verbs: [get]
+  - apiGroups: [cdi.kubevirt.io]
+    resources: [datavolumes]
+    verbs: [watch]
+  - apiGroups: [upload.cdi.kubevirt.io]
+    resources: [uploadtokenrequests]
+    verbs: [create]
+  - apiGroups: [cozystack.io]
+    resources: [workloadmonitors, workloads]
+    verbs: [get, list, watch]
+  - apiGroups: [snapshot.storage.k8s.io]
+    resources: [volumesnapshots]
+    verbs: [create, patch]
+  - apiGroups: [kubevirt.io]
+    resources: [virtualmachines]
+    verbs: ["*"]
+  - apiGroups: [subresources.kubevirt.io]
+    resources: [virtualmachineinstances/console, virtualmachineinstances/vnc]
+    verbs: [get]
+  - apiGroups: [subresources.kubevirt.io]
+    resources:
+      [
+        virtualmachineinstances/portforward,
+        virtualmachines/restart,
+        virtualmachines/start,
+        virtualmachines/stop,
+      ]
+    verbs: [get, update]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding

@@ -3,7 +3,7 @@
   {{- $files := (first .).Files -}}
   {{- $directory := last . -}}
   {{- $kustomization := $files.Get (print $directory "/kustomization.yaml") | fromYaml -}}
-  {{- $clusterScoped := list "Namespace" "ClusterRole" "ClusterRoleBinding" "PersistentVolume" "StorageClass" -}}
+  {{- $clusterScoped := list "Namespace" "ClusterRole" "ClusterRoleBinding" "PersistentVolume" "StorageClass" "ValidatingAdmissionPolicy" "ValidatingAdmissionPolicyBinding" -}}
   {{- $objects := list -}}
   {{- range $kustomization.resources -}}
     {{- range regexSplit "(?m)^---\\s*$" ($files.Get (print $directory "/" .)) -1 -}}

@@ -13,11 +13,12 @@ import {
   APPS_GROUP,
   createGroupControllers,
   type GroupKindModule,
+  manifestsForKind,
   SDN_GROUP,
 } from './apps-group/index.ts'
 import type { ControllerContext } from './context.ts'
 import { hosts } from './host/index.ts'
-import { createInstallController } from './installed/index.ts'
+import { createInstallController, type InstallManifest } from './installed/index.ts'
 import {
   createClaimCleanupController,
   createDualAttachController,
@@ -64,6 +65,17 @@ const APPS: readonly GroupKindModule[] = [
   VIRTUAL_MACHINE_MODULE,
 ]
 
+/** The kinds of apps, with those of the catalogue. */
+function appKindsOf(catalogue: Iterable<ManagedApp>): readonly GroupKindModule[] {
+  return [...APPS, ...[...catalogue].map(managedApp)]
+}
+
+/** The admission policies and roles that the layer installs, for checks of its rights. */
+export function installedObjects(catalogue: Iterable<ManagedApp>): readonly InstallManifest[] {
+  const kinds = [...appKindsOf(catalogue), SECURITY_GROUP_MODULE]
+  return [...APP_POLICIES, ...kinds.flatMap(manifestsForKind)]
+}
+
 /**
  * All controllers; `version` is the layer's own. The catalogue has apps that can be ordered, and
  * gets those that the cluster's operators add.
@@ -73,7 +85,7 @@ export function createAllControllers(
   version: string,
   catalogue: Map<string, ManagedApp>,
 ): readonly Controller[] {
-  const apps = [...APPS, ...[...catalogue.values()].map(managedApp)]
+  const apps = appKindsOf(catalogue.values())
   return [
     createInstallController(
       [...PUBLISHED.map(({ definition }) => definition), MANAGED_APPS],

@@ -10,15 +10,18 @@ import type { Controller } from '../../controllers/index.ts'
 import {
   type AppObject,
   type ConditionInput,
+  fieldWarnings,
   type GroupKindModule as Kept,
-  manifestsForKind,
   updateObjectStatus,
 } from '../apps-group/index.ts'
 import type { ControllerContext } from '../context.ts'
 import { install } from '../installed/index.ts'
-import { clusterScopedKind, MANAGED_BY_LABEL } from '../published/index.ts'
+import { CRD_KIND, clusterScopedKind, MANAGED_BY_LABEL } from '../published/index.ts'
 
 const KIND = clusterScopedKind('ManagedApp', 'managedapps')
+
+/** The queue key of the one policy that warns of all these kinds' fields. No object has it. */
+const WARNINGS = '/warnings'
 
 type ManagedApp = AppObject & { readonly spec: { readonly file: string } }
 
@@ -78,6 +81,7 @@ export const MANAGED_APPS: KubeObject & { readonly spec: object } = {
 
 /** An app that can be ordered, and what ends that. */
 interface Running {
+  readonly definition: KubeObject
   readonly hash: string
   readonly plural: string
   readonly stop: () => void
@@ -102,6 +106,7 @@ export function createCustomAppController(
   const { api, objects, run } = world
   const there = objects<ManagedApp>(KIND)
   const running = new Map<string, Running>()
+  let enqueue: (key: string) => void
 
   async function begin(name: string, file: string): Promise<ConditionInput> {
     const hash = createHash('sha256').update(file).digest('hex')
@@ -119,9 +124,13 @@ export function createCustomAppController(
 
     if (before?.hash !== hash) {
       const kept = keptBy(app)
-      for (const one of manifestsForKind(kept)) await install(api, one, version)
+      const { definition } = kept
+      await install(api, { kind: CRD_KIND, object: definition }, version)
       before?.stop()
-      running.set(name, { hash, plural: app.plural, stop: run(kept.controllers(world)) })
+
+      const stop = run(kept.controllers(world))
+      running.set(name, { definition, hash, plural: app.plural, stop })
+      enqueue(WARNINGS)
       if (before) catalogue.delete(before.plural)
 
       catalogue.set(app.plural, app)
@@ -131,10 +140,22 @@ export function createCustomAppController(
     return { type: 'Ready', status: 'True', reason: 'Installed', message }
   }
 
+  async function installWarnings(): Promise<undefined> {
+    const definitions = [...running.values()].map(({ definition }) => definition)
+    if (definitions.length === 0) return
+
+    for (const one of fieldWarnings('custom-apps', definitions)) await install(api, one, version)
+  }
+
   return {
     name: KIND.plural,
-    follow: there.onChange,
+    follow(look) {
+      enqueue = look
+      there.onChange(look)
+    },
     async reconcile(name) {
+      if (name === WARNINGS) return installWarnings()
+
       await there.listed
       const object = there.all().get(name)
       if (!object) {

@@ -25,7 +25,12 @@ export function manifestsForKind({
   definition,
   objects = [],
 }: GroupKindModule): readonly InstallManifest[] {
-  return [{ kind: CRD_KIND, object: definition }, ...objects, ...fieldWarnings(definition)]
+  const [plural = ''] = definition.metadata.name.split('.')
+  return [
+    { kind: CRD_KIND, object: definition },
+    ...objects,
+    ...fieldWarnings(plural, [definition]),
+  ]
 }
 
 /** How often it is looked whether something was taken away. */

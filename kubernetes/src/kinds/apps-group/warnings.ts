@@ -21,23 +21,37 @@ type Definition = KubeObject & {
   }
 }
 
-/** What warns of fields, for the kind with this definition. */
-export function fieldWarnings(definition: KubeObject): readonly InstallManifest[] {
-  const { group, names, versions } = (definition as Definition).spec
-  const spec = versions[0]!.schema.openAPIV3Schema.properties?.spec ?? {}
-  const resource = { apiGroups: [group], apiVersions: ['*'], resources: [names.plural] }
-
-  // Reading an expression takes the API server longer than twice the time for twice the length.
-  const parts = notesOn(spec, 'dyn(object).spec', "'spec'", 1).map((expression, at) => ({
-    name: `part${at}`,
-    expression,
+/**
+ * The policy `keelson-fields-NAME`, which warns of fields of the kinds with these definitions. The
+ * layer may write only the policies that `rbac-tenants.yaml` names.
+ */
+export function fieldWarnings(
+  name: string,
+  definitions: readonly KubeObject[],
+): readonly InstallManifest[] {
+  const kinds = (definitions as readonly Definition[]).map(({ spec }) => spec)
+  const resourceRules = kinds.map(({ group, names }) => ({
+    apiGroups: [group],
+    apiVersions: ['*'],
+    resources: [names.plural],
+    operations: ['CREATE', 'UPDATE'],
   }))
 
-  const all = parts.map(({ name }) => `variables.${name}`)
+  const expressions = kinds.flatMap(({ names, versions }) => {
+    const spec = versions[0]!.schema.openAPIV3Schema.properties?.spec ?? {}
+    return notesOn(spec, 'dyn(object).spec', "'spec'", 1).map(
+      (notes) => `request.resource.resource == ${JSON.stringify(names.plural)} ? ${notes} : ''`,
+    )
+  })
+
+  // Reading an expression takes the API server longer than twice the time for twice the length.
+  const parts = expressions.map((expression, at) => ({ name: `part${at}`, expression }))
+
+  const all = parts.map((part) => `variables.${part.name}`)
   const text = `variables.notes.substring(2).replace('\\n', ' ')`
-  return admissionPolicy(`keelson-fields-${names.plural}`, 'Warn', {
+  return admissionPolicy(`keelson-fields-${name}`, 'Warn', {
     failurePolicy: 'Ignore',
-    matchConstraints: { resourceRules: [{ ...resource, operations: ['CREATE', 'UPDATE'] }] },
+    matchConstraints: { resourceRules },
     // Controllers change labels and finalizers, and read no warnings.
     matchConditions: [
       { name: 'new', expression: 'oldObject == null || dyn(object).spec != dyn(oldObject).spec' },
