@@ -12,6 +12,13 @@ export type Invocation =
   | { readonly command: 'run'; readonly options: RunOptions }
   | OfflineStoreCommand
   | { readonly command: 'list-backups'; readonly from: TargetOptions }
+  | {
+      readonly command: 'fetch-kubernetes-backup'
+      readonly from: TargetOptions
+      /** The ID of a backup, or "latest". */
+      readonly wanted: string
+      readonly file: string
+    }
   | { readonly command: 'renew-etcd-cert'; readonly directory: string }
   | { readonly command: 'help' | 'version' }
 
@@ -117,6 +124,7 @@ function program() {
       'restore --data DIR [--store URL] [--archive DIR…] FILE',
       'restore --data DIR [--store URL] --from LOCATION --key-file FILE ID|latest',
       'list-backups --from LOCATION --key-file FILE',
+      'fetch-kubernetes-backup --from LOCATION --key-file FILE ID|latest OUTPUT',
       'migrate --data DIR --store URL [--back]',
       'recover --data DIR --store URL',
       'renew-etcd-cert DIR',
@@ -206,7 +214,7 @@ function program() {
     .option('--keep-tokens', 'keep the tokens of a backup that is not rolled forward')
     .option('--dry-run', 'check the input and describe the result, without changing anything')
     .option('--json', 'print the result as JSON')
-    .optionsGroup('Flags of restore and list-backups, for scheduled backups in a backup target:')
+    .optionsGroup('Flags for scheduled backups in a backup target:')
     .option('--from <LOCATION>', 'S3 URL or directory of the target')
     .option('--key-file <FILE>', 'recovery key of the target')
     .option('--credentials-file <FILE>', 'for S3: sets AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY')
@@ -228,6 +236,14 @@ export function parseInvocation(args: readonly string[], env: NodeJS.ProcessEnv 
 
   const [command = 'run', file, ...rest] = positionals
   if (command === 'list-backups') return { command, from: targetOptions(values) }
+
+  if (command === 'fetch-kubernetes-backup') {
+    if (file === undefined || rest.length !== 1) {
+      throw new KeelsonError('INVALID_ARGUMENT', `${command} takes an ID or "latest", and a file`)
+    }
+
+    return { command, from: targetOptions(values), wanted: file, file: rest[0]! }
+  }
 
   if (command === 'renew-etcd-cert') {
     if (file !== undefined && rest.length === 0) return { command, directory: file }

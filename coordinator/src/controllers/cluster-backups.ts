@@ -7,10 +7,16 @@ import {
   awaitsClusterBackup,
   type CommandFields,
   imageFiles,
+  kubernetesVoters,
   requireFound,
   stateRelayJob,
 } from '../kinds/index.ts'
-import { storedImages, uploadClusterBackup } from '../store/cluster-backups/index.ts'
+import {
+  type ClusterBackupJob,
+  storedImages,
+  uploadClusterBackup,
+  uploadKubernetesBackup,
+} from '../store/cluster-backups/index.ts'
 import type { Store } from '../store/index.ts'
 import type { UploadStore } from '../store/uploads/index.ts'
 import type { ScheduleDeps } from './schedules.ts'
@@ -21,6 +27,9 @@ export interface ClusterBackupDeps extends ScheduleDeps {
   readonly store: Store
   readonly uploads?: UploadStore | undefined
 }
+
+/** Written by `keelson-kubernetes-backup.service` on each control plane node. */
+const KUBERNETES_SNAPSHOT = '/var/backups/keelson-kubernetes/newest.snapshot'
 
 type Result = CommandFields<'ReportClusterBackup'>['result']
 
@@ -78,11 +87,25 @@ async function upload(
   }
 
   const isWanted = (): boolean => state.table('schedule').get(meta.name)?.meta.uid === meta.uid
-  const { createdAt, revision } = isS3Location(target.spec.location)
-    ? await uploadClusterBackup(job)
-    : await withStateRelay(deps, name, { isWanted, signal }, (relay, relayed) =>
-        uploadClusterBackup({ ...job, target: { ...job.target, relay }, signal: relayed }),
+  const snapshot = kubernetesVoters(state).length > 0 ? KUBERNETES_SNAPSHOT : undefined
+  return isS3Location(target.spec.location)
+    ? uploadStates(job, snapshot)
+    : withStateRelay(deps, name, { isWanted, signal }, (relay, relayed) =>
+        uploadStates({ ...job, target: { ...job.target, relay }, signal: relayed }, snapshot),
       )
+}
 
-  return { createdAt, revision }
+/** Stores the cluster state, which counts even if Kubernetes' `snapshot` then fails. */
+export async function uploadStates(
+  job: ClusterBackupJob,
+  snapshot: string | undefined,
+): Promise<Result> {
+  const { createdAt, revision } = await uploadClusterBackup(job)
+  try {
+    if (snapshot) await uploadKubernetesBackup(job, snapshot)
+    return { createdAt, revision }
+  } catch (cause) {
+    const error = `the cluster state is stored, but not that of Kubernetes: ${errorChain(cause)}; see keelson-kubernetes-backup.service on the leader`
+    return { createdAt, revision, error }
+  }
 }

@@ -19,7 +19,7 @@ export async function backUpKubernetes(
 ): Promise<void> {
   const path = await runOn(
     server,
-    `install -d -m 700 ${KUBERNETES_BACKUPS}
+    `mkdir -p -m 700 ${KUBERNETES_BACKUPS}
     file=${KUBERNETES_BACKUPS}/before-${event}-$(date -u +%FT%H%M%SZ).snapshot
     systemctl -q is-active keelson-kubernetes-etcd
     ${STORE_CLIENT} --command-timeout 2m snapshot save $file >/dev/null

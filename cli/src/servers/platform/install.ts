@@ -81,6 +81,8 @@ export async function installPlatform(
   await untilUsable(session, plan, members, servers)
   if (hasRouter) await applyBundle(first)
 
+  // A scheduled backup of the cluster state expects a snapshot from now on.
+  await inParallel(members, (server) => runOn(server, 'systemctl start keelson-kubernetes-backup'))
   await inParallel(servers, (server) => writePlatformRecord(server, { plan, phase: 'installed' }))
   progress.clear()
 }

@@ -3,7 +3,8 @@
  * layout is a stored format. Each backup is two restic snapshots: the file of `cluster backup
  * create`, and a marker that is stored once the file has been read back. A killed upload can leave
  * a truncated file, so only files with a marker count. Image files are snapshots of their own,
- * which the backups of a schedule share.
+ * which the backups of a schedule share. Backups of Kubernetes' etcd have the same two snapshots,
+ * with other file names.
  */
 
 import { createWriteStream } from 'node:fs'
@@ -16,7 +17,16 @@ export const STATE_FILE = 'keelson.backup'
 /** The name of an image file in its snapshot. */
 export const IMAGE_FILE = 'image'
 
-const MARKER_FILE = 'complete.json'
+/** The names of a backup's two files. */
+export interface BackupFiles {
+  readonly file: string
+  readonly marker: string
+}
+
+/** The files of a backup of the cluster state. */
+export const STATE: BackupFiles = { file: STATE_FILE, marker: 'complete.json' }
+/** The files of a backup of Kubernetes. */
+export const KUBERNETES: BackupFiles = { file: 'kubernetes.snapshot', marker: 'kubernetes.json' }
 
 /** A complete backup. Its fields are the tags of the marker. */
 export interface ClusterBackup {
@@ -41,10 +51,13 @@ export function tagOf(
 }
 
 /** The complete backups among a repository's snapshots, newest first. */
-export function completeBackups(snapshots: readonly ResticSnapshot[]): ClusterBackup[] {
+export function completeBackups(
+  snapshots: readonly ResticSnapshot[],
+  files: BackupFiles,
+): ClusterBackup[] {
   const ids = new Set(snapshots.map(({ id }) => id))
   return snapshots
-    .filter((marker) => marker.file === MARKER_FILE && ids.has(tagOf(marker, 'id')))
+    .filter((marker) => marker.file === files.marker && ids.has(tagOf(marker, 'id')))
     .map((marker) => ({
       id: tagOf(marker, 'id'),
       cluster: tagOf(marker, 'cluster'),
@@ -79,9 +92,13 @@ export function imageFileIn(snapshot: ResticSnapshot): AppendedFile {
 }
 
 /** Stores the marker of a backup. */
-export async function markComplete(repository: Repository, backup: ClusterBackup): Promise<void> {
+export async function markComplete(
+  repository: Repository,
+  backup: ClusterBackup,
+  { marker }: BackupFiles,
+): Promise<void> {
   const tags = Object.entries(backup).map(([key, value]) => `${key}=${value}`)
-  await repository.store(MARKER_FILE, [Buffer.from(JSON.stringify(backup))], tags)
+  await repository.store(marker, [Buffer.from(JSON.stringify(backup))], tags)
 }
 
 /** Writes the file of a backup to `path`. */

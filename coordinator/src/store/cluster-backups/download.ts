@@ -1,6 +1,8 @@
 /** Reads cluster backups from a target, without a running cluster. */
 
-import { readFile } from 'node:fs/promises'
+import { createWriteStream } from 'node:fs'
+import { readFile, rename } from 'node:fs/promises'
+import { pipeline } from 'node:stream/promises'
 import {
   parseRecoveryKey,
   parseS3Credentials,
@@ -12,12 +14,15 @@ import { openRepository, type Repository, type ResticSnapshot } from '@keelson/s
 import { decodeText } from '@keelson/shared/text'
 import type { TargetOptions } from '../../config/index.ts'
 import {
+  type BackupFiles,
   type ClusterBackup,
   completeBackups,
   fetchStateFile,
   IMAGE_FILE,
   imageFileIn,
   imagesOf,
+  KUBERNETES,
+  STATE,
 } from './catalog.ts'
 import type { ImageContent } from './image-files.ts'
 
@@ -39,30 +44,33 @@ async function readSecret<T>(path: string, parse: (text: string, path: string) =
   return parse(decodeText(bytes, path), path)
 }
 
-async function openCatalog(options: TargetOptions): Promise<Catalog> {
+async function openCatalog(options: TargetOptions, files: BackupFiles): Promise<Catalog> {
   const { credentialsFile, keyFile, location, region } = options
   const access = repositoryAccess(await readSecret(keyFile, parseRecoveryKey), STATE_REPOSITORY)
   const credentials = credentialsFile ? await readSecret(credentialsFile, parseS3Credentials) : {}
   const repository = openRepository({ location, region, ...credentials }, access)
   const snapshots = (await repository.exists()) ? await repository.snapshots() : []
-  const backups = completeBackups(snapshots)
+  const backups = completeBackups(snapshots, files)
   if (backups.length > 0) return { repository, snapshots, backups }
-  throw new KeelsonError('NOT_FOUND', `${location} has no backup of the cluster state`, {
+
+  const subject = files === STATE ? 'the cluster state' : 'Kubernetes'
+  throw new KeelsonError('NOT_FOUND', `${location} has no backup of ${subject}`, {
     details: ['check the location; only a schedule with --action cluster-backup stores one'],
   })
 }
 
-/** Prints the backups as a table, newest first. */
+/** Prints the backups of the cluster state, and then those of Kubernetes, newest first. */
 export async function printClusterBackups(
   options: TargetOptions,
   print: (line: string) => void,
 ): Promise<void> {
-  const { backups } = await openCatalog(options)
-  const rows = backups.map(({ cluster, createdAt, id, revision, schedule }) => [
+  const { backups, snapshots } = await openCatalog(options, STATE)
+  const all = [...backups, ...completeBackups(snapshots, KUBERNETES)]
+  const rows = all.map(({ cluster, createdAt, id, revision, schedule }) => [
     id.slice(0, SHORT_ID_LENGTH),
     new Date(createdAt).toISOString(),
     cluster,
-    String(revision),
+    revision === 0 ? '-' : String(revision),
     schedule,
   ])
 
@@ -78,8 +86,8 @@ export async function downloadClusterBackup(
   wanted: string,
   path: string,
 ): Promise<ClusterBackup & { readonly images: readonly ImageContent[] }> {
-  const { backups, repository, snapshots } = await openCatalog(options)
-  const backup = wanted === 'latest' ? latestOf(backups) : findBackup(backups, wanted)
+  const { backups, repository, snapshots } = await openCatalog(options, STATE)
+  const backup = findBackup(backups, wanted)
   await fetchStateFile(repository, backup.id, path)
   const images = imagesOf(snapshots, [backup.id]).map((snapshot) => ({
     file: imageFileIn(snapshot),
@@ -87,6 +95,24 @@ export async function downloadClusterBackup(
   }))
 
   return { ...backup, images }
+}
+
+/** Writes a snapshot of Kubernetes' etcd to `path`, which appears only when it is complete. */
+export async function downloadKubernetesBackup(
+  options: TargetOptions,
+  wanted: string,
+  path: string,
+): Promise<ClusterBackup> {
+  const { backups, repository } = await openCatalog(options, KUBERNETES)
+  const backup = findBackup(backups, wanted)
+
+  const partial = `${path}.partial`
+  await pipeline(
+    repository.read(backup.id, KUBERNETES.file),
+    createWriteStream(partial, { mode: 0o600 }),
+  )
+  await rename(partial, path)
+  return backup
 }
 
 function latestOf(backups: readonly ClusterBackup[]): ClusterBackup {
@@ -98,6 +124,8 @@ function latestOf(backups: readonly ClusterBackup[]): ClusterBackup {
 }
 
 function findBackup(backups: readonly ClusterBackup[], prefix: string): ClusterBackup {
+  if (prefix === 'latest') return latestOf(backups)
+
   const matches = backups.filter(({ id }) => id.startsWith(prefix))
   if (matches.length === 1) return matches[0]!
   throw new KeelsonError('INVALID_ARGUMENT', `"${prefix}" matches ${matches.length} backups`, {

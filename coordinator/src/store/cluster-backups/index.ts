@@ -1,7 +1,7 @@
 /**
  * Uploads, lists and downloads backups of the cluster state in a backup target (S3 or a directory).
  */
-export { downloadClusterBackup, printClusterBackups } from './download.ts'
+export { downloadClusterBackup, downloadKubernetesBackup, printClusterBackups } from './download.ts'
 export * from './image-files.ts'
 export { startRestServer } from './rest-server.ts'
-export { type ClusterBackupJob, uploadClusterBackup } from './upload.ts'
+export { type ClusterBackupJob, uploadClusterBackup, uploadKubernetesBackup } from './upload.ts'

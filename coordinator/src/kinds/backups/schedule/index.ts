@@ -34,6 +34,7 @@ declare module '../../common/command.ts' {
       readonly scheduleUid: string
       readonly result:
         | { readonly revision: number; readonly createdAt: number }
+        | { readonly revision: number; readonly createdAt: number; readonly error: string }
         | { readonly error: string }
     }
   }
