@@ -2,10 +2,14 @@
  * Apps by the coordinator's own API: what users ask it comes to a real API server by the Kubernetes
  * layer, and what that says comes back.
  */
+import { once } from 'node:events'
 import { writeFile } from 'node:fs/promises'
+import { connect, createServer } from 'node:net'
 import { join } from 'node:path'
-import { afterAll, beforeAll, expect, it } from 'vitest'
+import { pipeline } from 'node:stream'
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
 import { EXIT_CODES } from '../../cli/src/errors/index.ts'
+import { API_SERVICE } from '../../cli/src/servers/platform/manifests.ts'
 import { examplesAt } from '../docs/example-sites.ts'
 import { expectSuccess, prepare, runExample, type Surroundings } from '../docs/run-example.ts'
 import { until } from '../programs/index.ts'
@@ -267,6 +271,38 @@ it("gives a tenant's admin a kubeconfig with no more than an admin's rights, for
   await expect(viewer('CreateKubeconfig', request)).rejects.toMatchObject({
     code: 'PERMISSION_DENIED',
   })
+})
+
+it("names the API servers' common address in a kubeconfig, although their certificate lacks it", async () => {
+  const { apply, directory, kubectl, server } = driver.kubernetes
+  const port = Number(new URL(server).port)
+
+  // Stands in for MetalLB and kube-proxy.
+  const balancer = createServer((client) => {
+    pipeline(client, connect(port, '127.0.0.1'), client, () => undefined)
+  })
+
+  await once(balancer.listen(port, '127.0.0.9'), 'listening')
+  onTestFinished(() => void balancer.close())
+
+  const service = ['service/keelson-api', '-n', 'kube-system']
+  const patch = (change: object, ...flags: string[]) =>
+    kubectl('patch', ...service, '--type=merge', '--patch', JSON.stringify(change), ...flags)
+
+  await apply(API_SERVICE)
+  await patch({ spec: { ports: [{ name: 'https', port }] } })
+  await patch(
+    { status: { loadBalancer: { ingress: [{ ip: '127.0.0.9' }] } } },
+    '--subresource=status',
+  )
+
+  const file = join(directory, 'common.conf')
+  const { kubeconfig } = await admin('CreateKubeconfig', { tenant: 'bank' })
+  await writeFile(file, kubeconfig)
+  await kubectl('delete', ...service)
+
+  expect(kubeconfig).toContain(`https://127.0.0.9:${port}`)
+  expect(await kubectl('--kubeconfig', file, 'auth', 'whoami')).toContain(':tenant-bank:')
 })
 
 it('creates an app from the CLI, waits for it, shows its credentials, changes and deletes it', async () => {

@@ -1,9 +1,9 @@
 /** Issues kubeconfigs for tenants' service accounts, with tokens that expire. */
-import { isIPv6 } from 'node:net'
+import { isIP, isIPv6 } from 'node:net'
 import type { CreateKubeconfigRequest, CreateKubeconfigResponse } from '@keelson/shared/api'
 import { TENANT_ADMIN_ACCOUNT } from '@keelson/shared/apps'
 import { KeelsonError } from '@keelson/shared/errors'
-import { checkName, isWithin, namespaceOfTenant } from '@keelson/shared/model'
+import { checkName, isWithin, namespaceOfTenant, PLATFORM_API_SERVICE } from '@keelson/shared/model'
 import { sleep, systemClock } from '@keelson/shared/runtime'
 import {
   type ApiServer,
@@ -11,6 +11,7 @@ import {
   type KubeObject,
   type ObjectKind,
   readApiEndpoints,
+  SERVICES,
 } from '../api-server/index.ts'
 
 const ACCOUNTS: ObjectKind = {
@@ -19,6 +20,9 @@ const ACCOUNTS: ObjectKind = {
   plural: 'serviceaccounts',
   namespaced: true,
 }
+
+/** A name in every API server's certificate, which lacks the address of a load balancer. */
+const TLS_NAME = 'kubernetes.default.svc'
 
 const DEFAULT_SECONDS = 86_400
 /** The minimum of Kubernetes. */
@@ -34,6 +38,19 @@ interface TokenRequest extends KubeObject {
 
 interface RootCa extends KubeObject {
   readonly data: { readonly 'ca.crt': string }
+}
+
+interface ApiService extends KubeObject {
+  readonly spec: { readonly ports: readonly { readonly port: number }[] }
+  readonly status: {
+    readonly loadBalancer: { readonly ingress?: readonly { readonly ip: string }[] }
+  }
+}
+
+/** The fields of a kubeconfig that lead to the API server. */
+interface Endpoint {
+  readonly server: string
+  readonly 'tls-server-name'?: string
 }
 
 /**
@@ -55,14 +72,7 @@ export async function issueKubeconfig(
   const account = caller === '' ? namespace : TENANT_ADMIN_ACCOUNT
   if (caller !== '') checkTenantRequest(request, caller)
 
-  const server = request.apiServer || (await advertisedServer(api))
-  if (URL.parse(server)?.protocol !== 'https:') {
-    throw new KeelsonError(
-      'INVALID_ARGUMENT',
-      `the API server "${server}" is not a URL such as https://192.0.2.1:6443`,
-    )
-  }
-
+  const endpoint = await chooseEndpoint(api, request.apiServer)
   const caPem = await awaitNamespace(api, namespace, account)
   if (request.dryRun) return { kubeconfig: '', expiresAt: undefined }
 
@@ -79,7 +89,7 @@ export async function issueKubeconfig(
   const config = {
     apiVersion: 'v1',
     kind: 'Config',
-    clusters: [{ name, cluster: { server, 'certificate-authority-data': btoa(caPem) } }],
+    clusters: [{ name, cluster: { ...endpoint, 'certificate-authority-data': btoa(caPem) } }],
     users: [{ name, user: { token } }],
     contexts: [{ name, context: { cluster: name, user: name, namespace } }],
     'current-context': name,
@@ -109,6 +119,27 @@ function checkTenantRequest(
       },
     )
   }
+}
+
+/** The requested URL, or else an address that outlives a server, or else one server's. */
+async function chooseEndpoint(api: ApiServer, requested: string): Promise<Endpoint> {
+  const url = URL.parse(requested)
+  if (requested !== '' && url?.protocol !== 'https:') {
+    throw new KeelsonError(
+      'INVALID_ARGUMENT',
+      `the API server "${requested}" is not a URL such as https://192.0.2.1:6443`,
+    )
+  }
+
+  const { name, namespace } = PLATFORM_API_SERVICE
+  const service = await api.get<ApiService>(SERVICES, `${namespace}/${name}`)
+  const address = service?.status.loadBalancer.ingress?.[0]?.ip
+  const server = requested || (address && `https://${address}:${service.spec.ports[0]!.port}`)
+  if (!server) return { server: await advertisedServer(api) }
+
+  // On other clusters, a proxy may need the host name to route the connection.
+  const keepsName = !service && !isIP(url!.hostname)
+  return keepsName ? { server } : { server, 'tls-server-name': TLS_NAME }
 }
 
 /** The layer's own address for the API server usually works only inside the cluster. */

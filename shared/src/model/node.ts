@@ -11,6 +11,8 @@ export const EVICTS_LABEL = 'csi.keelson.io/evicts'
 
 /** Label of the nodes on which `platform install` runs Kubernetes: "control-plane" or "worker". */
 export const PLATFORM_ROLE_LABEL = 'platform.keelson.io/role'
+/** The LoadBalancer Service of the API servers from `platform install`. */
+export const PLATFORM_API_SERVICE = { namespace: 'kube-system', name: 'keelson-api' } as const
 
 /** The Kubernetes layer sets this label to such a node's boot ID while Kubernetes works there. */
 export const PLATFORM_READY_LABEL = 'csi.keelson.io/ready-boot'

@@ -1,6 +1,8 @@
 /** Applies the bundle `platform` through a control plane node. */
+import { PLATFORM_API_SERVICE } from '@keelson/shared/model'
 import { kubectlThrough } from '../../kubectl/index.ts'
 import {
+  API_SERVICE,
   addressPoolObjects,
   applyObjects,
   type PlatformPlan,
@@ -40,7 +42,12 @@ export async function applyPlatformBundle(
     wait: true,
   })
 
-  if (plan.addresses && !dryRun) {
-    await applyObjects(session, server, 'cozy-metallb', addressPoolObjects(plan))
+  if (!plan.addresses || dryRun) return
+
+  await applyObjects(session, server, 'cozy-metallb', addressPoolObjects(plan))
+
+  // A single API server would only use up an address.
+  if (plan.controlPlane.length > 1) {
+    await applyObjects(session, server, PLATFORM_API_SERVICE.namespace, [API_SERVICE])
   }
 }

@@ -1,7 +1,9 @@
 /** Builds the objects that a new cluster needs: the pod network, and the CSI driver's pods. */
 import { readdir, readFile } from 'node:fs/promises'
 import type { KubeObject } from '@keelson/shared/bundles'
+import { PLATFORM_API_SERVICE } from '@keelson/shared/model'
 import { parseTexts } from '../../files/index.ts'
+import { CONTROL_PORTS } from './layout.ts'
 import type { PlatformPlan } from './survey.ts'
 
 /** The namespace of the layer's account and of the CSI sidecars. */
@@ -48,6 +50,21 @@ export function addressPoolObjects({ addresses }: Pick<PlatformPlan, 'addresses'
     { ...common, kind: 'IPAddressPool', spec: { addresses: [addresses] } },
     { ...common, kind: 'L2Advertisement', spec: { ipAddressPools: ['platform'] } },
   ]
+}
+
+/** Gives the API servers one address from MetalLB's pool. */
+export const API_SERVICE: object = {
+  apiVersion: 'v1',
+  kind: 'Service',
+  metadata: PLATFORM_API_SERVICE,
+  spec: {
+    type: 'LoadBalancer',
+    // Only a node with a ready API server answers, so no request goes on to a node that has died.
+    externalTrafficPolicy: 'Local',
+    allocateLoadBalancerNodePorts: false,
+    selector: { component: 'kube-apiserver', tier: 'control-plane' },
+    ports: [{ name: 'https', port: CONTROL_PORTS.api }],
+  },
 }
 
 /** The objects for the layer's namespace. Its rights and sidecars are those of the Helm chart. */
