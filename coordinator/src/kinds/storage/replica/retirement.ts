@@ -33,12 +33,15 @@ export function lostDisks(volume: Volume): readonly string[] {
 
 /** Brings back a retired replica if none of the others can be proven current without it. */
 export function reinstateIfNeeded(state: StateView, volume: Volume): Volume {
-  const retired = retiredReplicas(volume).find(({ node }) => isOnline(state, node))
-  if (!retired) return volume
+  // If the writes are known to be on other nodes, a replica could prove nothing. Those of a remote
+  // writer may be on any replica, and a recovery can list a writer that is already retired.
+  const mayHaveWrites = (node: string): boolean =>
+    volume.status.soleCopies?.some((copy) => copy.remote || copy.node === node) ?? true
 
-  // The writes are known to be on other nodes, so this replica could prove nothing. Those of a
-  // remote writer may be on any replica.
-  if (volume.status.soleCopies?.every(({ remote }) => !remote)) return volume
+  const retired = retiredReplicas(volume).find(
+    ({ node }) => isOnline(state, node) && mayHaveWrites(node),
+  )
+  if (!retired) return volume
 
   const staying = dataReplicas(volume)
   if (staying.length >= 2 && isLimitedToTwoNodes(state, volume)) return volume
