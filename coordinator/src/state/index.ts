@@ -36,6 +36,7 @@ export { createTable, lowerBound, type ReadonlyTable } from './table.ts'
 export * from './temporary-volumes.ts'
 export {
   backupBytes,
+  computeUsedByVm,
   imageBytes,
   incomingClassOf,
   ownResourceUsage,

@@ -20,6 +20,7 @@ import { type Amounts, addAmounts, amountsOf, classKey, deviceKey } from './amou
 import { heldCompute } from './held-compute.ts'
 import { createOverlayMap, type MapLike } from './overlay-map.ts'
 import type { RecordTypes, Write } from './records.ts'
+import { boundEngine } from './vm-engine.ts'
 
 /** The quota that one record uses. */
 export interface RecordUsage {
@@ -102,9 +103,9 @@ export function totalOwnUsage(standing: TenantAccount): Map<string, number> {
   const used = new Map<string, number>()
   for (const part of [standing.direct, standing.drawn, standing.usedThere]) {
     for (const key of part.keys()) {
-      const amount = ownResourceUsage(standing, key) - unusedNamespaceGrant(standing, key)
-      const there = Math.max(amount, standing.usedThere.get(key) ?? 0)
-      if (there > 0) used.set(key, there)
+      const there = Math.max(standing.drawn.get(key) ?? 0, standing.usedThere.get(key) ?? 0)
+      const amount = (standing.direct.get(key) ?? 0) + there
+      if (amount > 0) used.set(key, amount)
     }
   }
 
@@ -161,6 +162,14 @@ function useOfVm(vm: RecordTypes['virtualMachine']): RecordUsage | undefined {
   const isOff = spec.runPolicy === 'Halted' && status.node === '' && !vm.pendingStart
   if (isOff) return { tenant, direct, drawn: NOTHING }
 
+  // Only a KubeVirt VM has a pod, which the namespace's ResourceQuota counts.
+  const compute = computeUsedByVm(vm)
+  if (boundEngine(vm) === 'KubeVirt') return { tenant, direct, drawn: compute }
+  return { tenant, direct: new Map([...direct, ...compute]), drawn: NOTHING }
+}
+
+/** The CPUs, memory and devices that a VM takes of its tenant while it is on. */
+export function computeUsedByVm(vm: RecordTypes['virtualMachine']): Amounts {
   const { devices, memoryBytes, vcpus } = heldCompute(vm)
   const room = new Map([
     ['cpuMillis', vcpus * 1000],
@@ -172,7 +181,7 @@ function useOfVm(vm: RecordTypes['virtualMachine']): RecordUsage | undefined {
     room.set(key, (room.get(key) ?? 0) + count)
   }
 
-  return { tenant, direct, drawn: room }
+  return room
 }
 
 /** The storage quota that an image takes. */

@@ -72,6 +72,7 @@ function vm(key: number): Write {
       runPolicy: 'Halted',
       interfaces: [],
       compute: { vcpus: 1, memoryBytes: 2 ** 30, devices: [] },
+      disks: [],
     },
     status: {
       node: 'n1',

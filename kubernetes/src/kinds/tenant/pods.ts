@@ -20,10 +20,8 @@ export interface CountedPod extends KubeObject {
   readonly status?: { readonly phase?: string }
 }
 
-/** Whether pods count toward a ResourceQuota key. Only devices count by their requests. */
-export function isUsedByPods(name: string): boolean {
-  return /^(pods$|limits\.|requests\..*\/)/.test(name)
-}
+/** CPUs, memory and devices are billed, so they are reported even without a limit. */
+const BILLED = /^(limits\.(cpu|memory)$|requests\..*\/)/
 
 /** Never more than Kubernetes counts, which includes terminating pods and all init containers. */
 export function sumPodUsage(pods: readonly CountedPod[], hard: Amounts): Amounts {
@@ -38,7 +36,9 @@ export function sumPodUsage(pods: readonly CountedPod[], hard: Amounts): Amounts
   ])
 
   const used = { ...sumAmounts(containers.map(limitsOf)), pods: active.length }
-  return Object.fromEntries(Object.entries(used).filter(([name]) => name in hard))
+  return Object.fromEntries(
+    Object.entries(used).filter(([name]) => name in hard || BILLED.test(name)),
+  )
 }
 
 function limitsOf({ resources }: Container): Amounts {

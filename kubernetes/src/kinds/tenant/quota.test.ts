@@ -88,3 +88,15 @@ it("includes pods in a tenant's reported usage even if the ResourceQuota status 
     { cpuMillis: 1000n, memoryBytes: 5n * 2n ** 30n, devices: { 'nvidia.com/gpu': 4n } },
   ])
 })
+
+it('reports the CPUs and memory of pods for billing, although no quota limits them', async () => {
+  const limits = { cpu: '250m', memory: '1Gi', 'ephemeral-storage': '1Gi' }
+  const pod = { metadata: { name: 'db' }, spec: { containers: [{ resources: { limits } }] } }
+  const { grant, reported } = cluster([0n], [pod, pod])
+
+  await grant('tenant-acme')
+
+  expect(reported).toEqual([
+    TenantResources.fromPartial({ cpuMillis: 500n, memoryBytes: 2n ** 31n }),
+  ])
+})

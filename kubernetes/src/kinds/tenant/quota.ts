@@ -12,6 +12,7 @@ import { namespaceOf, tenantNameOf } from '../../cluster/index.ts'
 import type { Controller } from '../../controllers/index.ts'
 import type { ControllerContext } from '../context.ts'
 import { CLAIMS } from '../persistent-volume/index.ts'
+import { watchPods } from '../pod/index.ts'
 import { isManagedByKeelson, MANAGED_BY_LABEL } from '../published/index.ts'
 import {
   type Allowance,
@@ -28,7 +29,7 @@ import {
   toHardLimits,
 } from './amounts.ts'
 import { type StorageClaim, sumClaimedStorage } from './claims.ts'
-import { type CountedPod, isUsedByPods, sumPodUsage } from './pods.ts'
+import { type CountedPod, sumPodUsage } from './pods.ts'
 
 const QUOTAS: ObjectKind = {
   apiVersion: 'v1',
@@ -104,8 +105,7 @@ async function grant(
 
   // Asked after the quota: what was let in by it is there by now.
   const claims = isStorageBounded ? await api.list<StorageClaim>(CLAIMS, { namespace }) : []
-  const arePodsBounded = Object.keys(hard).some(isUsedByPods)
-  const pods = arePodsBounded ? await api.list<CountedPod>(PODS, { namespace }) : []
+  const pods = await api.list<CountedPod>(PODS, { namespace })
   const recounted = maxAmounts(used, sumPodUsage(pods, hard))
   const tenant = tenantNameOf(namespace)
   const lastUsed = () => cluster.tenants.all().get(tenant)?.status?.kubernetesGrant?.used
@@ -181,6 +181,7 @@ export function createQuotaController(
         const [namespace = '', name] = key.split('/')
         if (name === NAME) look(namespace)
       })
+      onPodsPlaced(watchPods({ objects }), look)
       watchAllowances(cluster).onChange(look)
       cluster.tenants.onChange((name) => look(namespaceOf(name)))
     },
@@ -191,4 +192,22 @@ export function createQuotaController(
       return quotas.all().has(`${namespace}/${NAME}`) ? PERIOD_MS : UNBOUNDED_MS
     },
   }
+}
+
+/** Calls `listener` with the namespace of each pod that gets a node, ends or is deleted. */
+function onPodsPlaced(
+  pods: ReturnType<typeof watchPods>,
+  listener: (namespace: string) => void,
+): void {
+  const placed = new Set<string>()
+
+  pods.onChange((key) => {
+    const isPlaced = pods.all().get(key)?.node !== undefined
+    if (isPlaced === placed.has(key)) return
+
+    if (isPlaced) placed.add(key)
+    else placed.delete(key)
+
+    listener(key.split('/')[0]!)
+  })
 }

@@ -7,6 +7,7 @@ import {
   type Amounts,
   addAmounts,
   classKey,
+  computeUsedByVm,
   createDraft,
   createSelection,
   type Draft,
@@ -137,11 +138,7 @@ function billedUsage(state: StateView, tenant: string): Map<string, number> {
 
   // Subtract the resources reserved for VMs that start once their backup is restored.
   for (const vm of awaitingStart(state.table('virtualMachine'))) {
-    if (vm.meta.tenant !== tenant) continue
-
-    // A VM's CPU and memory are in the `drawn` part of its usage.
-    const { drawn: reserved } = quotaUsedByRecord({ kind: 'virtualMachine', value: vm })!
-    subtract(reserved)
+    if (vm.meta.tenant === tenant) subtract(computeUsedByVm(vm))
   }
 
   return new Map([...used].filter(([key]) => isBilled(key)))
