@@ -5,7 +5,7 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { OBJECT_ID } from '@keelson/shared/apps'
+import { APP_KIND, APP_NAME, OBJECT_ID } from '@keelson/shared/apps'
 import { DRIVER } from '@keelson/shared/csi'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { until } from '../programs/index.ts'
@@ -359,6 +359,65 @@ it('serves a custom app kind that a ManagedApp defines', async () => {
   )
   await shows(/^web +True/m, 'get', 'caches', ...IN)
   await kubectl('get', 'secret', 'cache-web-users', ...IN)
+})
+
+it("is not ready while a volume of one of the app's pods grows", async () => {
+  const { keelson, kubernetes } = driver
+  const claimName = 'grown'
+  const patch = (change: object, ...flags: string[]) =>
+    kubectl(
+      'patch',
+      'pvc',
+      claimName,
+      ...IN,
+      '--type=merge',
+      '-p',
+      JSON.stringify(change),
+      ...flags,
+    )
+
+  const annotations = { 'volume.kubernetes.io/selected-node': keelson.node }
+  const labels = { [APP_KIND]: 'Cache', [APP_NAME]: 'big' }
+  await kubernetes.apply(
+    {
+      apiVersion: `${APPS}/v1alpha1`,
+      kind: 'Cache',
+      metadata: { name: 'big', namespace: SPACE },
+      spec: { users: { ann: 'secret' } },
+    },
+    {
+      apiVersion: 'v1',
+      kind: 'PersistentVolumeClaim',
+      metadata: { name: claimName, namespace: SPACE, annotations },
+      spec: {
+        accessModes: ['ReadWriteOnce'],
+        storageClassName: 'local',
+        resources: { requests: { storage: '64Mi' } },
+      },
+    },
+    {
+      apiVersion: 'v1',
+      kind: 'Pod',
+      metadata: { name: 'server', namespace: SPACE, labels },
+      spec: {
+        nodeName: keelson.node,
+        containers: [{ name: 'server', image: 'server' }],
+        volumes: [{ name: 'data', persistentVolumeClaim: { claimName } }],
+      },
+    },
+  )
+
+  await shows(/Bound/, 'get', 'pvc', claimName, ...IN)
+  await shows(/^big +True/m, 'get', 'caches', ...IN)
+  await patch({ spec: { resources: { requests: { storage: '128Mi' } } } })
+  await shows(/^big +False +volume grown is growing/m, 'get', 'caches', ...IN)
+
+  // A kubelet would report this after it has grown the file system.
+  await shows(/FileSystemResizePending/, 'get', 'pvc', claimName, ...IN, ...conditions)
+  await patch({ status: { capacity: { storage: '128Mi' } } }, '--subresource=status')
+  await shows(/^big +True/m, 'get', 'caches', ...IN)
+
+  await kubectl('delete', 'cache/big', 'pod/server', `pvc/${claimName}`, ...IN, '--wait=false')
 })
 
 it('keeps a disk that the app no longer lists, until a user deletes it', async () => {

@@ -21,9 +21,10 @@ import {
 } from '../apps-group/index.ts'
 import type { ControllerContext } from '../context.ts'
 import { judgeBackups } from './backups.ts'
-import { findNotReadyCause, withOperatorWarnings } from './causes.ts'
+import { type AppEvidence, findNotReadyCause, withOperatorWarnings } from './causes.ts'
 import { cleanUp, hasOrphanFinalizer, hasOrphans } from './cleanup.ts'
 import { collectEvidence } from './evidence.ts'
+import { watchGrowingClaims } from './growth.ts'
 import { getLiveObjects } from './live.ts'
 import { watchPendingAddresses } from './load-balancers.ts'
 import { unlessNamesTaken } from './name-conflicts.ts'
@@ -79,6 +80,7 @@ export function createAppController(
   const live = getLiveObjects(world)
   const addresses = watchPendingAddresses(world, app.kind, () => orders.all())
   const closed = watchClosedApps(world, app.kind)
+  const growing = watchGrowingClaims(world)
 
   /** UIDs by key. The orphan finalizer can come and go between two passes. */
   const orphaning = new Map<string, string | undefined>()
@@ -136,14 +138,20 @@ export function createAppController(
 
     reporter.offer(`${namespace}/${name}`, { order, rendered })
 
-    let cause = failures[0] ?? unfinished(rendered, current, read, deleting)
-    let isUrgent = false
-    if (cause && failures.length === 0) {
-      const evidence = await collectEvidence(world, live, owner, {
+    const collect = (): Promise<AppEvidence> =>
+      collectEvidence(world, live, owner, {
         desired: [...desired.objects.values()],
         objects: [...Object.values(current), ...Object.values(read).filter(isWorkload)],
       })
 
+    let cause =
+      failures[0] ??
+      unfinished(rendered, current, read, deleting) ??
+      (await growing.causeIn(namespace, collect))
+
+    let isUrgent = false
+    if (cause && failures.length === 0) {
+      const evidence = await collect()
       const since = notReadySince(order) ?? world.now()
       cause = findNotReadyCause(evidence) ?? withOperatorWarnings(cause, evidence, since)
       if (cause.reason !== 'QuotaExceeded') await retryStalledJobs(world, evidence)
@@ -230,6 +238,11 @@ export function createAppController(
       })
       addresses.onChange(look)
       closed.onChange(look)
+      growing.onChange((namespace) => {
+        for (const key of orders.all().keys()) {
+          if (key.startsWith(`${namespace}/`)) look(key)
+        }
+      })
       live.onChange((owner) => {
         const [ownerKind, key = ''] = owner.split(' ')
         if (ownerKind === app.kind) look(key)
