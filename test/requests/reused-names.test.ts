@@ -63,6 +63,7 @@ const NOT_CREATED: Partial<Record<RecordKind, string>> = {
   hardwareProfile: 'names no object',
   idempotencyKey: BY_UID,
   managedApp: 'reported by the Kubernetes layer, which replaces it when the UID changes',
+  managedAppUsage: 'kept for billing, and hidden from a newer tenant',
   networkSecret: 'names no object',
   notificationQueue: 'history, which only administrators receive',
   notificationSecret: 'names no object',

@@ -5,7 +5,7 @@ import { tenantUsageCodec } from '@keelson/shared/codec'
 import { KeelsonError } from '@keelson/shared/errors'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
 import { isWithin } from '@keelson/shared/model'
-import { usageRows } from '../kinds/index.ts'
+import { appUsageRows, usageRowKey, usageRows } from '../kinds/index.ts'
 import { requireReadAccess } from './authorization.ts'
 import { decodeToken, encodeToken, pageSize } from './listing/index.ts'
 import { tenantOf } from './tenancy/index.ts'
@@ -19,9 +19,10 @@ export function tenantUsageHandlers(
   current: CurrentTerm,
 ): Pick<ServiceHandlers<typeof TenantServiceService>, 'listTenantUsage'> {
   return {
-    async listTenantUsage({ fromDay, pageSize: asked, pageToken, tenant, toDay }, context) {
+    async listTenantUsage(request, context) {
+      const { byApp, fromDay, pageSize: asked, pageToken, tenant, toDay } = request
       requireReadAccess(context)
-      const { pipeline } = current(context)
+      const { admission, pipeline } = current(context)
       for (const [name, day] of Object.entries({ from_day: fromDay, to_day: toDay })) {
         if (day !== '' && !DAY.test(day)) {
           throw new KeelsonError(
@@ -45,13 +46,15 @@ export function tenantUsageHandlers(
         includesTenant: (name: string) => isWithin(name, tenant),
       }
 
-      for (const row of usageRows(pipeline.state, query)) {
-        const key = `${row.tenant}/${row.day}`
-        if (key <= after) continue
+      const all = byApp
+        ? appUsageRows(pipeline.state, query, admission.stamp('').now)
+        : usageRows(pipeline.state, query)
+
+      for (const row of all) {
+        if (usageRowKey(row) <= after) continue
 
         if (rows.length === limit) {
-          const last = rows.at(-1)!
-          nextPageToken = encodeToken(`${last.tenant}/${last.day}`)
+          nextPageToken = encodeToken(usageRowKey(rows.at(-1)!))
           break
         }
 

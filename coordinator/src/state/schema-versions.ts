@@ -213,6 +213,7 @@ const CHANGES_BY_VERSION: Readonly<Record<number, SchemaChange>> = {
   28: { adds: ['position', 'terms'] },
   29: { adds: [] },
   30: { adds: ['managedApp'] },
+  31: { adds: ['managedAppUsage'] },
 }
 
 const NEWEST = Math.max(...Object.keys(CHANGES_BY_VERSION).map(Number))

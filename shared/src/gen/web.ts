@@ -1367,7 +1367,7 @@ export const grantQuota: Method<{ readonly tenant?: string; readonly enforced?: 
   answer: () => GrantQuotaResponseShape,
 }
 
-export const listTenantUsage: Method<{ readonly tenant?: string; readonly fromDay?: string; readonly toDay?: string; readonly pageSize?: number; readonly pageToken?: string }, ListTenantUsageResponse> = {
+export const listTenantUsage: Method<{ readonly tenant?: string; readonly fromDay?: string; readonly toDay?: string; readonly pageSize?: number; readonly pageToken?: string; readonly byApp?: boolean }, ListTenantUsageResponse> = {
   path: '/keelson.v1.TenantService/ListTenantUsage',
   answer: () => ListTenantUsageResponseShape,
 }
@@ -6540,6 +6540,7 @@ const TenantUsageShape: Shape = {
   receivedBytes: { maybe: 0 },
   externalSentBytes: { maybe: 0 },
   externalReceivedBytes: { maybe: 0 },
+  app: { maybe: '' },
 }
 
 const CreateVmSnapshotResponseShape: Shape = {

@@ -2,7 +2,7 @@
 import { TenantServiceService, type TenantUsage } from '@keelson/shared/api'
 import { listEvery } from '../../client/index.ts'
 import { type Column, csv, renderTable, size } from '../../output/index.ts'
-import { defineVerb, optionalArgument, text, toggle } from '../../verb/index.ts'
+import { choice, defineVerb, optionalArgument, text, toggle } from '../../verb/index.ts'
 
 const hours = (value: number) => (value === 0 ? '' : value.toFixed(2))
 
@@ -22,15 +22,22 @@ export const usage = defineVerb({
   flags: {
     firstDay: text('day', 'first day, such as 2026-12-01 (default: the oldest on record)'),
     lastDay: text('day', 'last day (default: today)'),
+    by: choice(
+      ['tenant', 'app'],
+      'print a row for each tenant or each managed app (default: tenant)',
+    ),
     csv: toggle('print CSV'),
   },
   examples: [
     'usage show shop --first-day 2026-12-01 --last-day 2026-12-31',
     'usage show --csv > december.csv',
+    'usage show shop --by app',
   ],
   async run({ args: { name = '' }, flags, session }) {
     const client = await session.client()
-    const request = { tenant: name, fromDay: flags.firstDay ?? '', toDay: flags.lastDay ?? '' }
+    const byApp = flags.by === 'app'
+    const days = { fromDay: flags.firstDay ?? '', toDay: flags.lastDay ?? '' }
+    const request = { tenant: name, ...days, ...(byApp && { byApp }) }
     const items = await listEvery(
       client,
       TenantServiceService.listTenantUsage,
@@ -38,7 +45,7 @@ export const usage = defineVerb({
       ({ usage: rows }) => rows,
     )
 
-    const rows = items.map((one) => ({ ...rowOf(one), ...trailingColumnsOf(one) }))
+    const rows = items.map((one) => ({ ...rowOf(one), ...(!byApp && trailingColumnsOf(one)) }))
 
     // Scripts may read columns by position, so those of all classes and devices come first.
     const titles = items.flatMap((one) => Object.keys(rowOf(one)))
@@ -63,10 +70,11 @@ function rowOf(one: TenantUsage): Row {
   return {
     tenant: one.tenant,
     day: one.day,
+    ...(one.app !== undefined && { app: one.app }),
     cpuHours: one.cpuHours,
     memoryGibHours: one.memoryGibHours,
     ...named(one.storageGibHours, (name) => `storageGibHours${name && `:${name}`}`),
-    snapshotGibHours: one.snapshotGibHours,
+    ...(one.app === undefined && { snapshotGibHours: one.snapshotGibHours }),
     ...named(one.deviceHours, (name) => `deviceHours:${name}`),
   }
 }
@@ -89,7 +97,7 @@ function columnsOf(rows: readonly Row[]): Column<Row>[] {
   const titles = [...new Set(rows.flatMap(Object.keys))]
   return titles.map((title) => ({
     title: title.replaceAll(/([A-Z])/g, ' $1').toUpperCase(),
-    right: title !== 'tenant' && title !== 'day',
+    right: !['app', 'day', 'tenant'].includes(title),
     cell(row) {
       const value = row[title]
       if (typeof value !== 'number') return value ?? ''

@@ -8,6 +8,7 @@ import { ago, countWithNoun, formatDateTime } from '../../format.ts'
 import { routeHref } from '../../route.ts'
 import { AppBackups } from '../backup/index.ts'
 import { Detail, History } from '../resource-list/index.ts'
+import { Usage } from '../tenant/usage.tsx'
 import { Secrets } from './secrets.tsx'
 import { appStatusLabel } from './state.ts'
 
@@ -79,6 +80,7 @@ function Parts({ id, of: app }: { readonly id: string; readonly of: App }) {
       />
       <Secrets of={app} names={secrets} />
       <AppBackups id={id} of={app} />
+      {tenant && <Usage of={tenant} app={id} />}
       {objects.length > 0 && (
         <Section title="Resources" note={countWithNoun(objects.length, 'object')}>
           <Table

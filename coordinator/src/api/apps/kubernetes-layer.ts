@@ -1,7 +1,8 @@
 /** LayerService: the coordinator's requests to the Kubernetes layer, and its reports on apps. */
-import type { LayerServiceService } from '@keelson/shared/api'
+import type { LayerServiceService, ReportAppRequest } from '@keelson/shared/api'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
 import { type DueApp, dueApps } from '../../kinds/index.ts'
+import { classKey } from '../../state/index.ts'
 import { requireWriteAccess } from '../authorization.ts'
 import { authorizeMutation } from '../mutation.ts'
 import type { CurrentTerm } from '../term.ts'
@@ -35,10 +36,12 @@ export function layerHandlers(current: CurrentTerm): ServiceHandlers<typeof Laye
       }
     },
 
-    async reportApp({ createdAtSeconds, ...report }, context) {
+    async reportApp(request, context) {
       const { submit } = authorizeMutation(current, context)
+      const { classStorageBytes, cpuMillis, createdAtSeconds, memoryBytes, ...report } = request
+      const amounts = amountsOfApp(request)
       if (report.uid === '') await submit('ForgetApp', { app: report.app })
-      else await submit('ReportApp', { ...report, createdAt: createdAtSeconds * 1_000 })
+      else await submit('ReportApp', { ...report, amounts, createdAt: createdAtSeconds * 1_000 })
 
       return {}
     },
@@ -59,4 +62,18 @@ export function layerHandlers(current: CurrentTerm): ServiceHandlers<typeof Laye
       return { restores: due.slice(0, RESTORES_AT_ONCE) }
     },
   }
+}
+
+/** The amounts that are not zero, by quota key. */
+function amountsOfApp(request: ReportAppRequest): Record<string, number> {
+  const { classStorageBytes, cpuMillis, memoryBytes } = request
+  const storageBytes = Object.values(classStorageBytes).reduce((sum, bytes) => sum + bytes, 0n)
+  const classes = Object.entries(classStorageBytes)
+    .filter(([name]) => name !== '')
+    .map(([name, bytes]) => [classKey(name), bytes] as const)
+
+  const all = [...Object.entries({ cpuMillis, memoryBytes, storageBytes }), ...classes]
+  return Object.fromEntries(
+    all.flatMap(([key, amount]) => (amount > 0n ? [[key, Number(amount)]] : [])),
+  )
 }

@@ -26,6 +26,7 @@ const OWNERS: Owners = {
   deletedTenant: (_, id) => id,
   event: ({ tenant }) => tenant,
   managedApp: ({ meta }) => meta.tenant,
+  managedAppUsage: ({ tenant }) => tenant,
   operation: ({ meta }) => meta.tenant,
   tenant: ({ meta }) => meta.name,
   tenantUsage: (_, id) => id.split('/')[0],

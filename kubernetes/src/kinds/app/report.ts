@@ -1,4 +1,4 @@
-/** Tells the coordinator what a backup of each app saves, so that backups need no layer. */
+/** Tells the coordinator what each app uses, and what its backups save without the layer. */
 import { LayerServiceService, ReportAppRequest } from '@keelson/shared/api'
 import { APP_KIND, APP_NAME, type Rendered } from '@keelson/shared/apps'
 import { appIdOf } from '@keelson/shared/model'
@@ -13,6 +13,7 @@ import {
   type PersistentVolume,
 } from '../persistent-volume/index.ts'
 import type { SavedApp } from './saved-app.ts'
+import { measureApp } from './usage.ts'
 
 const RETRY_MS = 10_000
 
@@ -30,7 +31,7 @@ export interface AppReporter extends Controller {
 
 /** Reports the apps of one kind. */
 export function createAppReporter(kind: string, world: ControllerContext): AppReporter {
-  const { cluster, objects } = world
+  const { api, cluster, objects } = world
   const claims = objects<Claim>(CLAIMS)
   const persistentVolumes = objects<PersistentVolume>(PERSISTENT_VOLUMES)
   const latest = new Map<string, RenderedApp>()
@@ -91,7 +92,13 @@ export function createAppReporter(kind: string, world: ControllerContext): AppRe
 
       const [namespace = '', name = ''] = key.split('/')
       const app = latest.get(key)
-      const report = { app: appIdOf({ kind, name, namespace }), ...(app && describe(app)) }
+      const bound = [...claims.all().values()].filter(
+        ({ metadata, spec }) => metadata.namespace === namespace && spec.volumeName,
+      )
+
+      const usage = app && (await measureApp(api, kind, app.order.metadata, bound))
+      const id = appIdOf({ kind, name, namespace })
+      const report = { app: id, ...usage, ...(app && describe(app)) }
       await cluster.report(LayerServiceService.reportApp, ReportAppRequest.fromPartial(report))
 
       // The watches may not have the volume of a new claim yet.

@@ -93,4 +93,5 @@ export const tenantUsageCodec = to.record<pb.TenantUsage, model.TenantUsage>({
   receivedBytes: to.optional(to.int64),
   externalSentBytes: to.optional(to.int64),
   externalReceivedBytes: to.optional(to.int64),
+  app: to.optional(to.text),
 })

@@ -201,4 +201,6 @@ export interface TenantUsage {
   readonly externalSentBytes?: number
   /** Bytes that the same received from external networks. */
   readonly externalReceivedBytes?: number
+  /** With by_app, the app that the row is for, such as "tenant-shop/Postgres/db". */
+  readonly app?: string
 }

@@ -29,6 +29,8 @@ declare module '../../common/command.ts' {
       readonly savesData: boolean
       readonly dataVolumeUid: string
       readonly isStateless: boolean
+      /** What its pods and claims take, by quota key. */
+      readonly amounts: Readonly<Record<string, number>>
     }
     readonly ForgetApp: { readonly app: string }
   }

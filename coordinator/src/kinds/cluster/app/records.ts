@@ -15,10 +15,23 @@ export interface AppRecord {
   readonly dataVolume?: { readonly name: string; readonly uid: string }
   /** It keeps no data. */
   readonly isStateless?: true
+  /** What its pods and claims take, by quota key, and since when. Absent if nothing. */
+  readonly using?: { readonly amounts: Readonly<Record<string, number>>; readonly since: number }
+}
+
+/** An app's metered usage in one month, without its present period. */
+export interface MonthlyAppUsage {
+  /** "tenant-shop/Postgres/db". */
+  readonly app: string
+  readonly tenant: string
+  readonly tenantCreatedAt: number
+  /** Amount times milliseconds, by day and quota key. */
+  readonly days: Readonly<Record<string, Readonly<Record<string, number>>>>
 }
 
 declare module '../../../state/records.ts' {
   interface RecordTypes {
     readonly managedApp: AppRecord
+    readonly managedAppUsage: MonthlyAppUsage
   }
 }

@@ -9,6 +9,7 @@ import {
 import type { CommandOf, Decision } from '../../common/command.ts'
 import { newMeta } from '../../common/lookup.ts'
 import type { AppRecord } from './records.ts'
+import { closeUsagePeriod } from './usage.ts'
 
 const volumesByUid = createGrouping<VolumeRecord>(({ meta }) => meta.uid)
 
@@ -35,6 +36,12 @@ export function decideReportApp(state: StateView, command: CommandOf<'ReportApp'
   const [volume] = volumesByUid(state.volumes, command.dataVolumeUid)
   const dataVolume = volume ? { name: volume.meta.name, uid: volume.meta.uid } : before?.dataVolume
 
+  const { amounts } = command
+  const isSamePeriod = sameData(amounts, before?.using?.amounts) && before?.meta.tenant === tenant
+  if (stored && !isSamePeriod) closeUsagePeriod(draft, stored)
+
+  const using = { amounts, since: isSamePeriod ? before.using!.since : stamp.now }
+
   const meta = newMeta(name, labels, { ...stamp, now: createdAt, uid }, { tenant })
   const record: AppRecord = {
     meta: { ...meta, resourceVersion: before?.meta.resourceVersion ?? 0 },
@@ -42,6 +49,7 @@ export function decideReportApp(state: StateView, command: CommandOf<'ReportApp'
     volumeUids,
     ...(savesData && { savesData, ...(dataVolume && { dataVolume }) }),
     ...(command.isStateless && { isStateless: true }),
+    ...(tenant !== '' && Object.keys(amounts).length > 0 && { using }),
   }
 
   if (!sameData(record, before)) draft.put('managedApp', name, record)
@@ -54,6 +62,11 @@ export function decideForgetApp(
   { app: name, stamp }: CommandOf<'ForgetApp'>,
 ): Decision {
   const draft = createDraft(state, stamp)
-  if (state.table('managedApp').has(name)) draft.remove('managedApp', name)
+  const app = state.table('managedApp').get(name)
+  if (app) {
+    closeUsagePeriod(draft, app)
+    draft.remove('managedApp', name)
+  }
+
   return draft.decision({ name })
 }

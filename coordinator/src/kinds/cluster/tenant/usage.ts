@@ -224,7 +224,7 @@ export function meteredTenants(state: StateView): readonly string[] {
 }
 
 /** Returns a day's totals with each amount in `used`, multiplied by the duration `forMs`, added. */
-function withUsageAdded(
+export function withUsageAdded(
   day: Readonly<Record<string, number>> = {},
   used: Amounts,
   forMs: number,
@@ -307,7 +307,11 @@ export interface UsageQuery {
  * CPU-hours and GiB-hours. Traffic stays in bytes. Storage without a class is listed under the
  * empty class name.
  */
-function rowOf(tenant: string, day: string, sums: Readonly<Record<string, number>>): TenantUsage {
+export function rowOf(
+  tenant: string,
+  day: string,
+  sums: Readonly<Record<string, number>>,
+): TenantUsage {
   const storageGibHours: Record<string, number> = {}
   const deviceHours: Record<string, number> = {}
   let storageWithClass = 0

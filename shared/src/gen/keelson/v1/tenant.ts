@@ -640,11 +640,13 @@ export interface ListTenantUsageRequest {
   pageSize: number;
   /** next_page_token of the previous page; empty for the first page. */
   pageToken: string;
+  /** Report each managed app, with its CPUs, memory and volumes, instead of each tenant. */
+  byApp?: boolean | undefined;
 }
 
 /** Rows. */
 export interface ListTenantUsageResponse {
-  /** In order of tenant and day. */
+  /** In order of tenant, day and app. */
   usage: TenantUsage[];
   /** Token of the next page; empty at the end. */
   nextPageToken: string;
@@ -687,7 +689,11 @@ export interface TenantUsage {
     | bigint
     | undefined;
   /** Bytes that the same received from external networks. */
-  externalReceivedBytes?: bigint | undefined;
+  externalReceivedBytes?:
+    | bigint
+    | undefined;
+  /** With by_app, the app that the row is for, such as "tenant-shop/Postgres/db". */
+  app?: string | undefined;
 }
 
 export interface TenantUsage_StorageGibHoursEntry {
@@ -4868,7 +4874,7 @@ export const GrantQuotaResponse: MessageFns<GrantQuotaResponse> = {
 };
 
 function createBaseListTenantUsageRequest(): ListTenantUsageRequest {
-  return { tenant: "", fromDay: "", toDay: "", pageSize: 0, pageToken: "" };
+  return { tenant: "", fromDay: "", toDay: "", pageSize: 0, pageToken: "", byApp: undefined };
 }
 
 export const ListTenantUsageRequest: MessageFns<ListTenantUsageRequest> = {
@@ -4887,6 +4893,9 @@ export const ListTenantUsageRequest: MessageFns<ListTenantUsageRequest> = {
     }
     if (message.pageToken !== "") {
       writer.uint32(42).string(message.pageToken);
+    }
+    if (message.byApp !== undefined) {
+      writer.uint32(48).bool(message.byApp);
     }
     return writer;
   },
@@ -4944,6 +4953,14 @@ export const ListTenantUsageRequest: MessageFns<ListTenantUsageRequest> = {
             message.pageToken = reader.string();
             continue;
           }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.byApp = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4979,6 +4996,11 @@ export const ListTenantUsageRequest: MessageFns<ListTenantUsageRequest> = {
         : isSet(object.page_token)
         ? globalThis.String(object.page_token)
         : "",
+      byApp: isSet(object.byApp)
+        ? globalThis.Boolean(object.byApp)
+        : isSet(object.by_app)
+        ? globalThis.Boolean(object.by_app)
+        : undefined,
     };
   },
 
@@ -4999,6 +5021,9 @@ export const ListTenantUsageRequest: MessageFns<ListTenantUsageRequest> = {
     if (message.pageToken !== "") {
       obj.pageToken = message.pageToken;
     }
+    if (message.byApp !== undefined) {
+      obj.byApp = message.byApp;
+    }
     return obj;
   },
 
@@ -5012,6 +5037,7 @@ export const ListTenantUsageRequest: MessageFns<ListTenantUsageRequest> = {
     message.toDay = object.toDay ?? "";
     message.pageSize = object.pageSize ?? 0;
     message.pageToken = object.pageToken ?? "";
+    message.byApp = object.byApp ?? undefined;
     return message;
   },
 };
@@ -5120,6 +5146,7 @@ function createBaseTenantUsage(): TenantUsage {
     receivedBytes: undefined,
     externalSentBytes: undefined,
     externalReceivedBytes: undefined,
+    app: undefined,
   };
 }
 
@@ -5175,6 +5202,9 @@ export const TenantUsage: MessageFns<TenantUsage> = {
         throw new globalThis.Error("value provided for field message.externalReceivedBytes of type uint64 too large");
       }
       writer.uint32(104).uint64(message.externalReceivedBytes);
+    }
+    if (message.app !== undefined) {
+      writer.uint32(114).string(message.app);
     }
     return writer;
   },
@@ -5302,6 +5332,14 @@ export const TenantUsage: MessageFns<TenantUsage> = {
             message.externalReceivedBytes = reader.uint64() as bigint;
             continue;
           }
+          case 14: {
+            if (tag !== 114) {
+              break;
+            }
+
+            message.app = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -5417,6 +5455,7 @@ export const TenantUsage: MessageFns<TenantUsage> = {
         : isSet(object.external_received_bytes)
         ? BigInt(object.external_received_bytes)
         : undefined,
+      app: isSet(object.app) ? globalThis.String(object.app) : undefined,
     };
   },
 
@@ -5473,6 +5512,9 @@ export const TenantUsage: MessageFns<TenantUsage> = {
     if (message.externalReceivedBytes !== undefined) {
       obj.externalReceivedBytes = message.externalReceivedBytes.toString();
     }
+    if (message.app !== undefined) {
+      obj.app = message.app;
+    }
     return obj;
   },
 
@@ -5519,6 +5561,7 @@ export const TenantUsage: MessageFns<TenantUsage> = {
       (object.externalReceivedBytes !== undefined && object.externalReceivedBytes !== null)
         ? BigInt(object.externalReceivedBytes)
         : undefined;
+    message.app = object.app ?? undefined;
     return message;
   },
 };

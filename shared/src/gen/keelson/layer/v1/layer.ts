@@ -90,11 +90,22 @@ export interface ReportAppRequest {
   dataVolumeUid: string;
   /** It keeps no data, so its spec and passwords are all that a backup needs. */
   isStateless: boolean;
+  /** Sum of its pods' CPU limits, in thousandths. */
+  cpuMillis: bigint;
+  /** Sum of its pods' memory limits. */
+  memoryBytes: bigint;
+  /** Sizes of its bound claims, by storage class. */
+  classStorageBytes: { [key: string]: bigint };
 }
 
 export interface ReportAppRequest_LabelsEntry {
   key: string;
   value: string;
+}
+
+export interface ReportAppRequest_ClassStorageBytesEntry {
+  key: string;
+  value: bigint;
 }
 
 /** No fields. */
@@ -500,6 +511,9 @@ function createBaseReportAppRequest(): ReportAppRequest {
     savesData: false,
     dataVolumeUid: "",
     isStateless: false,
+    cpuMillis: 0n,
+    memoryBytes: 0n,
+    classStorageBytes: {},
   };
 }
 
@@ -532,6 +546,21 @@ export const ReportAppRequest: MessageFns<ReportAppRequest> = {
     if (message.isStateless !== false) {
       writer.uint32(72).bool(message.isStateless);
     }
+    if (message.cpuMillis !== 0n) {
+      if (BigInt.asUintN(64, message.cpuMillis) !== message.cpuMillis) {
+        throw new globalThis.Error("value provided for field message.cpuMillis of type uint64 too large");
+      }
+      writer.uint32(80).uint64(message.cpuMillis);
+    }
+    if (message.memoryBytes !== 0n) {
+      if (BigInt.asUintN(64, message.memoryBytes) !== message.memoryBytes) {
+        throw new globalThis.Error("value provided for field message.memoryBytes of type uint64 too large");
+      }
+      writer.uint32(88).uint64(message.memoryBytes);
+    }
+    globalThis.Object.entries(message.classStorageBytes).forEach(([key, value]: [string, bigint]) => {
+      ReportAppRequest_ClassStorageBytesEntry.encode({ key: key as any, value }, writer.uint32(98).fork()).join();
+    });
     return writer;
   },
 
@@ -623,6 +652,33 @@ export const ReportAppRequest: MessageFns<ReportAppRequest> = {
             message.isStateless = reader.bool();
             continue;
           }
+          case 10: {
+            if (tag !== 80) {
+              break;
+            }
+
+            message.cpuMillis = reader.uint64() as bigint;
+            continue;
+          }
+          case 11: {
+            if (tag !== 88) {
+              break;
+            }
+
+            message.memoryBytes = reader.uint64() as bigint;
+            continue;
+          }
+          case 12: {
+            if (tag !== 98) {
+              break;
+            }
+
+            const entry12 = ReportAppRequest_ClassStorageBytesEntry.decode(reader, reader.uint32());
+            if (entry12.value !== undefined) {
+              message.classStorageBytes[entry12.key] = entry12.value;
+            }
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -679,6 +735,43 @@ export const ReportAppRequest: MessageFns<ReportAppRequest> = {
         : isSet(object.is_stateless)
         ? globalThis.Boolean(object.is_stateless)
         : false,
+      cpuMillis: isSet(object.cpuMillis)
+        ? BigInt(object.cpuMillis)
+        : isSet(object.cpu_millis)
+        ? BigInt(object.cpu_millis)
+        : 0n,
+      memoryBytes: isSet(object.memoryBytes)
+        ? BigInt(object.memoryBytes)
+        : isSet(object.memory_bytes)
+        ? BigInt(object.memory_bytes)
+        : 0n,
+      classStorageBytes: isObject(object.classStorageBytes)
+        ? (globalThis.Object.entries(object.classStorageBytes) as [string, any][]).reduce(
+          (acc: { [key: string]: bigint }, [key, value]: [string, any]) => {
+            globalThis.Object.defineProperty(acc, key, {
+              value: BigInt(value as string | number | bigint | boolean),
+              enumerable: true,
+              configurable: true,
+              writable: true,
+            });
+            return acc;
+          },
+          {},
+        )
+        : isObject(object.class_storage_bytes)
+        ? (globalThis.Object.entries(object.class_storage_bytes) as [string, any][]).reduce(
+          (acc: { [key: string]: bigint }, [key, value]: [string, any]) => {
+            globalThis.Object.defineProperty(acc, key, {
+              value: BigInt(value as string | number | bigint | boolean),
+              enumerable: true,
+              configurable: true,
+              writable: true,
+            });
+            return acc;
+          },
+          {},
+        )
+        : {},
     };
   },
 
@@ -717,6 +810,21 @@ export const ReportAppRequest: MessageFns<ReportAppRequest> = {
     if (message.isStateless !== false) {
       obj.isStateless = message.isStateless;
     }
+    if (message.cpuMillis !== 0n) {
+      obj.cpuMillis = message.cpuMillis.toString();
+    }
+    if (message.memoryBytes !== 0n) {
+      obj.memoryBytes = message.memoryBytes.toString();
+    }
+    if (message.classStorageBytes) {
+      const entries = globalThis.Object.entries(message.classStorageBytes) as [string, bigint][];
+      if (entries.length > 0) {
+        obj.classStorageBytes = {};
+        entries.forEach(([k, v]) => {
+          obj.classStorageBytes[k] = v.toString();
+        });
+      }
+    }
     return obj;
   },
 
@@ -742,6 +850,17 @@ export const ReportAppRequest: MessageFns<ReportAppRequest> = {
     message.savesData = object.savesData ?? false;
     message.dataVolumeUid = object.dataVolumeUid ?? "";
     message.isStateless = object.isStateless ?? false;
+    message.cpuMillis = (object.cpuMillis !== undefined && object.cpuMillis !== null) ? BigInt(object.cpuMillis) : 0n;
+    message.memoryBytes = (object.memoryBytes !== undefined && object.memoryBytes !== null)
+      ? BigInt(object.memoryBytes)
+      : 0n;
+    message.classStorageBytes = (globalThis.Object.entries(object.classStorageBytes ?? {}) as [string, bigint][])
+      .reduce((acc: { [key: string]: bigint }, [key, value]: [string, bigint]) => {
+        if (value !== undefined) {
+          acc[key] = BigInt(value as string | number | bigint | boolean);
+        }
+        return acc;
+      }, {});
     return message;
   },
 };
@@ -827,6 +946,98 @@ export const ReportAppRequest_LabelsEntry: MessageFns<ReportAppRequest_LabelsEnt
     const message = createBaseReportAppRequest_LabelsEntry();
     message.key = object.key ?? "";
     message.value = object.value ?? "";
+    return message;
+  },
+};
+
+function createBaseReportAppRequest_ClassStorageBytesEntry(): ReportAppRequest_ClassStorageBytesEntry {
+  return { key: "", value: 0n };
+}
+
+export const ReportAppRequest_ClassStorageBytesEntry: MessageFns<ReportAppRequest_ClassStorageBytesEntry> = {
+  encode(message: ReportAppRequest_ClassStorageBytesEntry, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.key !== "") {
+      writer.uint32(10).string(message.key);
+    }
+    if (message.value !== 0n) {
+      if (BigInt.asUintN(64, message.value) !== message.value) {
+        throw new globalThis.Error("value provided for field message.value of type uint64 too large");
+      }
+      writer.uint32(16).uint64(message.value);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ReportAppRequest_ClassStorageBytesEntry {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseReportAppRequest_ClassStorageBytesEntry();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.key = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.value = reader.uint64() as bigint;
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): ReportAppRequest_ClassStorageBytesEntry {
+    return {
+      key: isSet(object.key) ? globalThis.String(object.key) : "",
+      value: isSet(object.value) ? BigInt(object.value) : 0n,
+    };
+  },
+
+  toJSON(message: ReportAppRequest_ClassStorageBytesEntry): unknown {
+    const obj: any = {};
+    if (message.key !== "") {
+      obj.key = message.key;
+    }
+    if (message.value !== 0n) {
+      obj.value = message.value.toString();
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<ReportAppRequest_ClassStorageBytesEntry>, I>>(
+    base?: I,
+  ): ReportAppRequest_ClassStorageBytesEntry {
+    return ReportAppRequest_ClassStorageBytesEntry.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ReportAppRequest_ClassStorageBytesEntry>, I>>(
+    object: I,
+  ): ReportAppRequest_ClassStorageBytesEntry {
+    const message = createBaseReportAppRequest_ClassStorageBytesEntry();
+    message.key = object.key ?? "";
+    message.value = (object.value !== undefined && object.value !== null) ? BigInt(object.value) : 0n;
     return message;
   },
 };
