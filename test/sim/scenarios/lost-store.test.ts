@@ -239,3 +239,30 @@ it('doubts no volume for a missing keeper that was already marked as lost', () =
     expect(state().nodes.has('n2')).toBe(false)
     await untilWritten(scenario)
   }))
+
+it("keeps a VM's disk if only a missing keeper knew that its reinstall was cancelled", () =>
+  runScenario({}, async (scenario) => {
+    const { createVm, faults, run, state, wait } = scenario
+    const home = await createVm('web', 3)
+    const spec = { url: 'https://images.invalid/os', sha256: 'a'.repeat(64), sha512: '' }
+    await run('CreateImage', { name: 'os', labels: {}, spec })
+    await wait(12_000)
+
+    const request = { name: 'web', image: 'os', sshKeys: [], keepVolume: false, requestId: '' }
+    await run('ReinstallVirtualMachine', request)
+    await wait(20)
+    const { name } = state().runningOperation('VirtualMachineReinstall', 'vm/web')!.meta
+
+    // The others miss the cancellation. The node that has it then loses its system disk.
+    const witness = ['n1', 'n2', 'n3'].find((node) => node !== home)!
+    for (const node of ['n1', 'n2', 'n3']) if (node !== witness) faults.cutControl(node)
+    await run('CancelOperation', { name })
+    const lost = loseStore(scenario)
+    faults.destroy(witness)
+    faults.repair((nodes) => nodes.length > 0)
+    await recover(scenario, lost)
+
+    expect(state().operations.get(name)).toMatchObject({ phase: 'Failed' })
+    await wait(120_000)
+    expect(state().virtualMachines.get('web')!.status.disks[0]!.volume).toBe('web-root')
+  }))

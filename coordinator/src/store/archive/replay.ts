@@ -6,7 +6,12 @@ import type { ArchiveKey } from '@keelson/shared/archive'
 import { KeelsonError } from '@keelson/shared/errors'
 import type { Position } from '@keelson/shared/model'
 import type { Clock, Rng } from '@keelson/shared/runtime'
-import { mayHaveLaterOrders, missingKeeperWrites, volumesInDoubt } from '../../kinds/index.ts'
+import {
+  mayHaveLaterOrders,
+  missingKeeperWrites,
+  unsureOperationWrites,
+  volumesInDoubt,
+} from '../../kinds/index.ts'
 import { findInHistory } from '../../state/index.ts'
 import { createAdmission, createPipeline } from '../commit/index.ts'
 import { openMemoryStore, type Store } from '../index.ts'
@@ -223,4 +228,8 @@ async function recordUnheardNodes(
   for (const writes of missingKeeperWrites(state, { keepers, missing }, stamp)) {
     await pipeline.append(writes)
   }
+
+  if (missing.length === 0) return
+
+  for (const writes of unsureOperationWrites(state, stamp)) await pipeline.append(writes)
 }
