@@ -155,3 +155,20 @@ it('says what a retired replica waits for, if the volume is to be attached on it
       `restore the replication link from ${behind} to ${writer}, or use it on ${writer}`,
     ])
   }))
+
+it('does not take a node for off while only a retired replica is connected to it', () =>
+  runScenario({}, async (scenario) => {
+    const { attempt, faults, run, wait } = scenario
+    const [writer = '', peer = ''] = await startWriter(scenario, 2)
+    const confirmOff = () => attempt('ConfirmNodeOff', { node: writer, why: '' })
+
+    // The writer never hears that it may write alone, so DRBD does not let its peer go.
+    faults.killAgent(writer)
+    await run('RemoveReplica', { volume: 'v', node: peer })
+    await wait(20_000)
+    expect((await confirmOff())?.message).toContain(`${peer} still replicates`)
+
+    faults.powerOff(writer)
+    await wait(20_000)
+    expect(await confirmOff()).toBeUndefined()
+  }))

@@ -27,12 +27,8 @@ export function connectedPeerOf(
   { status }: Volume,
   node: string,
 ): string | undefined {
-  // The DRBD state of a replica is no longer updated once its deletion has been requested.
   const isConnectedPeer = (other: Replica) =>
-    other.node !== node &&
-    other.phase !== 'Deleting' &&
-    isOnline(state, other.node) &&
-    isConnected(other, node)
+    other.node !== node && isOnline(state, other.node) && isConnected(other, node)
 
   return status.replicas.find(isConnectedPeer)?.node
 }

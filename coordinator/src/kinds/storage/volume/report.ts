@@ -3,7 +3,9 @@
 import {
   contentUidOf,
   isClearingForRollback,
+  isLinked,
   type ObservedReplica,
+  type PeerState,
   type Replica,
   sameData,
   type Volume,
@@ -140,17 +142,27 @@ function recordDeletionDelay(
   report: ObservedReplica,
 ): void {
   const message = report.phase === 'Failed' ? report.message : ''
-  if (message === replica.message) return
+  const next = { ...withReportedLinks(replica, report), message }
+  if (sameData(next, replica)) return
 
-  const replicas = volume.status.replicas.map((other) =>
-    other === replica ? { ...replica, message } : other,
-  )
-
+  const replicas = volume.status.replicas.map((other) => (other === replica ? next : other))
   putVolume(draft, withStatus(volume, { replicas }))
-  if (message === '') return
+  if (message === '' || message === replica.message) return
 
   const subject = `volume/${volume.meta.name}`
   draft.event('Warning', 'ReplicaInUse', subject, `on ${replica.node}: ${message}`)
+}
+
+/** DRBD does not let a replica leave a primary that needs it, and that link shows a living node. */
+function withReportedLinks(replica: Replica, report: ObservedReplica): Replica {
+  const { replication } = replica
+  const peers = report.replication?.peers.filter(isLinked) ?? []
+  const nodesOf = (links: readonly PeerState[]): string[] => links.map(({ node }) => node)
+  if (!replication || sameData(nodesOf(peers), nodesOf(replication.peers.filter(isLinked)))) {
+    return replica
+  }
+
+  return { ...replica, replication: { ...replication, peers } }
 }
 
 function describeReadyReplica(replica: Replica): string {
