@@ -21,7 +21,9 @@ async function usageOf(cluster: TestCluster, request: object = {}, tenant = '') 
 
 it('meters each app through changes and its deletion, and shows a tenant only its own', async () => {
   await using cluster = await startCluster({ nodeCount: 1 })
-  for (const name of ['shop', 'bank']) await cluster.call('CreateTenant', { name, spec: { quota: {} } })
+  for (const name of ['shop', 'bank']) {
+    await cluster.call('CreateTenant', { name, spec: { quota: {} } })
+  }
 
   const db = { uid: 'db', memoryBytes: GIB, classStorageBytes: { fast: 10 * GIB } }
   await report(cluster, DB, { ...db, cpuMillis: 1_000 })
