@@ -5,6 +5,7 @@
 export * from './advance-reservations.ts'
 export * from './amounts.ts'
 export * from './boot-change.ts'
+export { boundEngine, needsLibvirt } from './bound-engine.ts'
 export * from './cluster-state.ts'
 export * from './copies.ts'
 export * from './copy-bytes.ts'

@@ -17,10 +17,10 @@ import {
   type Volume,
 } from '@keelson/shared/model'
 import { type Amounts, addAmounts, amountsOf, classKey, deviceKey } from './amounts.ts'
+import { boundEngine } from './bound-engine.ts'
 import { heldCompute } from './held-compute.ts'
 import { createOverlayMap, type MapLike } from './overlay-map.ts'
 import type { RecordTypes, Write } from './records.ts'
-import { boundEngine } from './vm-engine.ts'
 
 /** The quota that one record uses. */
 export interface RecordUsage {
