@@ -340,6 +340,14 @@ it('creates an app from the CLI, waits for it, shows its credentials, changes an
   expect(await cli(`app wait ${app}`)).toMatchObject({ code: 0 })
   expect(await cli(`app delete ${app}`)).toMatchObject({ code: 0 })
   expect((await cli(`app show ${app}`)).stderr).toContain('there is no NATS')
+
+  // The tenant has no quota, and the app is gone.
+  const used = { cpuHours: expect.toSatisfy((hours) => hours > 0) }
+  const usageBy = async (by: string) =>
+    (await cli(`usage show bank --by ${by} -o json`)).json().usage
+
+  expect(await usageBy('app')).toContainEqual(expect.objectContaining({ app, ...used }))
+  await expect.poll(() => usageBy('tenant')).toContainEqual(expect.objectContaining(used))
 })
 
 it('names what blocks an app when the wait for its readiness ends', async () => {

@@ -68,3 +68,24 @@ it.each([{ memoryBytes: 8 * GIB }, {}])('bills both, with the quota %j', async (
   const { usage } = (await cluster.call('ListTenantUsage', {})) as ListTenantUsageResponse
   expect(usage[0]!.memoryGibHours).toBeCloseTo(0.5, 1)
 })
+
+it('takes both CPUs and memory back from Kubernetes for a VM', async () => {
+  const { cluster, guest } = await startTenant({ cpuMillis: 1_000, memoryBytes: GIB })
+  await using _ = cluster
+  let enforced = {}
+
+  /** One pass of the layer, after which Kubernetes enforces the new limits. */
+  async function applyGrant(): Promise<void> {
+    const request = { tenant: 'shop', enforced, used: {} }
+    const answer = cluster.submit('GrantQuota', request, '', { role: 'kubernetes' })
+    await cluster.wait(0.3)
+    enforced = ((await answer) as GrantQuotaResponse).limits!
+  }
+
+  await applyGrant()
+  const created = cluster.submit('CreateVirtualMachine', guest('web', 1), 'shop').catch(String)
+  for (let pass = 0; pass < 40; pass++) await applyGrant()
+
+  expect(await created).toHaveProperty('virtualMachine')
+  expect(enforced).toMatchObject({ cpuMillis: 0n, memoryBytes: 0n })
+})

@@ -4,12 +4,12 @@
  */
 import type { CallContext } from '@keelson/shared/grpc'
 import type { Clock } from '@keelson/shared/runtime'
-import { type QuotaShortage, reclaimableShortage } from '../kinds/index.ts'
+import { reclaimableShortage } from '../kinds/index.ts'
 import type { CurrentTerm, Term } from './term.ts'
 
 type Handler = (request: unknown, context: CallContext) => unknown
 
-/** How long a call waits. Kubernetes needs two changes of a ResourceQuota: a second or less. */
+/** The wait for each resource. Two changes of a ResourceQuota take a second or less. */
 const PATIENCE_MS = 5_000
 /** Grants leave out what is waited for a little longer, so that it is not granted again at once. */
 const HELD_MS = 2 * PATIENCE_MS
@@ -29,13 +29,8 @@ export function withQuotaReclaim<H extends object>(
         const answer = call()
         if (!(answer instanceof Promise)) return answer
         return answer.catch((error) => {
-          const shortage = reclaimableShortage(error)
-          if (!shortage) throw error
-          return callAgain(call, error, shortage, {
-            clock,
-            signal: context.signal,
-            term: current(),
-          })
+          if (!reclaimableShortage(error)) throw error
+          return callAgain(call, error, { clock, signal: context.signal, term: current() })
         })
       },
     ]),
@@ -51,24 +46,34 @@ interface Waiting {
 async function callAgain(
   call: () => unknown,
   refusal: unknown,
-  { amount, key, tenant }: QuotaShortage,
-  waiting: Waiting,
+  { clock, signal, term }: Waiting,
 ): Promise<unknown> {
-  const { clock, signal, term } = waiting
-  const held = { tenant, key, amount, forMs: HELD_MS }
-  const until = clock.now() + PATIENCE_MS
   const { admission, pipeline } = term
-  await pipeline.submit(admission.plain('HoldBackQuota', 'controller/quota', held))
-
+  const heldKeys = new Set<string>()
+  let until = 0
   let latest = refusal
-  while (clock.now() < until && !signal.aborted) {
+
+  while (!signal.aborted) {
+    const shortage = reclaimableShortage(latest)
+    if (!shortage) break
+
+    // A VM needs CPUs and memory, and each refusal names only one of them.
+    const { amount, key, tenant } = shortage
+    if (!heldKeys.has(key)) {
+      heldKeys.add(key)
+      until = clock.now() + PATIENCE_MS
+
+      const held = { tenant, key, amount, forMs: HELD_MS }
+      await pipeline.submit(admission.plain('HoldBackQuota', 'controller/quota', held))
+    }
+
+    if (clock.now() >= until) break
+
     await tenantChange(term, clock, until)
 
     try {
       return await call()
     } catch (error) {
-      if (!reclaimableShortage(error)) throw error
-
       latest = error
     }
   }
