@@ -21,6 +21,7 @@ async function usageOf(cluster: TestCluster, request: object = {}, tenant = '') 
 
 it('meters each app through changes and its deletion, and shows a tenant only its own', async () => {
   await using cluster = await startCluster({ nodeCount: 1 })
+
   for (const name of ['shop', 'bank']) {
     await cluster.call('CreateTenant', { name, spec: { quota: {} } })
   }
