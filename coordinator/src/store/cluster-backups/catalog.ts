@@ -101,7 +101,12 @@ export async function markComplete(
   await repository.store(marker, [Buffer.from(JSON.stringify(backup))], tags)
 }
 
-/** Writes the file of a backup to `path`. */
-export function fetchStateFile(repository: Repository, id: string, path: string): Promise<void> {
-  return pipeline(repository.read(id, STATE_FILE), createWriteStream(path, { mode: 0o600 }))
+/** Writes a backup's file to `path`. */
+export function fetchBackupFile(
+  repository: Repository,
+  id: string,
+  { file }: BackupFiles,
+  path: string,
+): Promise<void> {
+  return pipeline(repository.read(id, file), createWriteStream(path, { mode: 0o600 }))
 }

@@ -1,8 +1,6 @@
 /** Reads cluster backups from a target, without a running cluster. */
 
-import { createWriteStream } from 'node:fs'
 import { readFile, rename } from 'node:fs/promises'
-import { pipeline } from 'node:stream/promises'
 import {
   parseRecoveryKey,
   parseS3Credentials,
@@ -17,7 +15,7 @@ import {
   type BackupFiles,
   type ClusterBackup,
   completeBackups,
-  fetchStateFile,
+  fetchBackupFile,
   IMAGE_FILE,
   imageFileIn,
   imagesOf,
@@ -88,7 +86,7 @@ export async function downloadClusterBackup(
 ): Promise<ClusterBackup & { readonly images: readonly ImageContent[] }> {
   const { backups, repository, snapshots } = await openCatalog(options, STATE)
   const backup = findBackup(backups, wanted)
-  await fetchStateFile(repository, backup.id, path)
+  await fetchBackupFile(repository, backup.id, STATE, path)
   const images = imagesOf(snapshots, [backup.id]).map((snapshot) => ({
     file: imageFileIn(snapshot),
     read: () => repository.read(snapshot.id, IMAGE_FILE),
@@ -107,10 +105,7 @@ export async function downloadKubernetesBackup(
   const backup = findBackup(backups, wanted)
 
   const partial = `${path}.partial`
-  await pipeline(
-    repository.read(backup.id, KUBERNETES.file),
-    createWriteStream(partial, { mode: 0o600 }),
-  )
+  await fetchBackupFile(repository, backup.id, KUBERNETES, partial)
   await rename(partial, path)
   return backup
 }

@@ -29,7 +29,7 @@ import {
   type BackupFiles,
   type ClusterBackup,
   completeBackups,
-  fetchStateFile,
+  fetchBackupFile,
   IMAGE_FILE,
   imageFileIn,
   imagesOf,
@@ -257,7 +257,7 @@ async function storeState(
   await using file = createReadStream(path)
   const id = await repository.store(STATE_FILE, file, tags)
 
-  await fetchStateFile(repository, id, path)
+  await fetchBackupFile(repository, id, STATE, path)
 
   const { clusterRevision: revision, createdAt } = await verifyBackup(path)
   return { id, createdAt, revision }
