@@ -1,4 +1,5 @@
 /** The administrator of a simulated cluster. Its calls complete only while the clock runs. */
+import type { Term } from '@keelson/coordinator/api'
 import {
   type Admission,
   type Command,
@@ -11,7 +12,7 @@ import { positionOf, type StateView } from '@keelson/coordinator/state'
 import { KeelsonError } from '@keelson/shared/errors'
 import { storageNameOf } from '@keelson/shared/model'
 import { sleep } from '@keelson/shared/runtime'
-import { requirePeersHeard } from '../../coordinator/src/api/nodes/unheard-peers.ts'
+import { untilPeersHeard } from '../../coordinator/src/api/nodes/unheard-peers.ts'
 import { trackConsent } from './consent.ts'
 import { type DiskOptions, specOf } from './machines.ts'
 import type { Mounts } from './mounts.ts'
@@ -82,19 +83,25 @@ export function createAdmin(world: World, mounts: Mounts): Admin {
     else if (state.nodeIndex.vmsOf(command.volume).size === 0) mounts.add(command.node, device)
   }
 
-  async function submit(build: (admission: Admission) => Command): Promise<void> {
+  function currentTerm(): Term {
     const term = world.coordinator()?.()
     if (!term) throw new KeelsonError('UNAVAILABLE', 'no coordinator runs')
+    return term
+  }
 
-    // A command can take effect although its response is lost, so it counts from its decision.
-    const { state } = term.pipeline
-    const command = build(term.admission)
+  async function submit(build: (admission: Admission) => Command): Promise<void> {
+    let command = build(currentTerm().admission)
 
     // As the API does.
-    const losesDisks =
-      command.type === 'LoseNode' || (command.type === 'DeletePool' && command.lost)
-    if (losesDisks) requirePeersHeard(term, command.node)
+    if (command.type === 'LoseNode' || (command.type === 'DeletePool' && command.lost)) {
+      await untilPeersHeard(currentTerm, command.node)
+      command = build(currentTerm().admission)
+    }
 
+    const term = currentTerm()
+    const { state } = term.pipeline
+
+    // A command can take effect although its response is lost, so it counts from its decision.
     const decision = decide(state, command)
     if (!command.dryRun) {
       const { stamp: _, type, ...fields } = command

@@ -172,7 +172,7 @@ describe('a lost node with a replica of a diskless writer', () => {
 
 it('gives up no disk on the word of a diskless writer that a new leader has not heard from', () =>
   runScenario({}, async (scenario) => {
-    const { attempt, faults, run, state, until, wait } = scenario
+    const { attempt, faults, run, state, wait } = scenario
     const nodes = await createRemoteVolume(scenario, { replicas: 2 })
     const [survivor = '', lost = '', writer = ''] = nodes
     const lose = () => attempt('LoseNode', { node: lost, acceptDataLoss: false })
@@ -186,8 +186,8 @@ it('gives up no disk on the word of a diskless writer that a new leader has not 
     faults.delayReports(survivor, 2_000)
     startCoordinator()
     await wait(1_000)
-    expect((await lose())?.message).toContain('has not reported since the coordinator started')
+    expect(state().nodes.get(writer)!.status.phase).toBe('Online')
 
-    await until(() => state().nodes.get(writer)!.status.phase === 'Offline')
     expect((await lose())?.details).toContain('or discard that data with --accept-data-loss')
+    expect(state().nodes.get(writer)!.status.phase).toBe('Offline')
   }))

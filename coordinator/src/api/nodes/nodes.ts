@@ -22,7 +22,7 @@ import { hardwareHandlers } from './hardware.ts'
 import { maintenanceHandlers } from './maintenance.ts'
 import { powerHandlers } from './power.ts'
 import { summaryHandlers } from './summary.ts'
-import { requirePeersHeard } from './unheard-peers.ts'
+import { untilPeersHeard } from './unheard-peers.ts'
 
 /** NodeService. */
 export function nodeHandlers(
@@ -49,8 +49,8 @@ export function nodeHandlers(
     },
 
     async deleteNode({ acceptDataLoss, dryRun, lost, name }, context) {
-      const { submit, term } = authorizeMutation(current, context)
-      if (lost && !dryRun) requirePeersHeard(term, name)
+      const { submit } = authorizeMutation(current, context)
+      if (lost) await untilPeersHeard(current, name, context.signal)
 
       const named = { node: name, dryRun }
       const { outcome } = await (lost

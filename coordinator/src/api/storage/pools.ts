@@ -11,7 +11,7 @@ import {
   requireUnlockable,
 } from '../../kinds/index.ts'
 import { authorizeMutation } from '../mutation.ts'
-import { requirePeersHeard } from '../nodes/unheard-peers.ts'
+import { untilPeersHeard } from '../nodes/unheard-peers.ts'
 import { presentCommitted, presentRecord, resourceHandlers } from '../resource.ts'
 import type { CurrentTerm } from '../term.ts'
 
@@ -98,7 +98,7 @@ export function poolHandlers(
     async deleteStoragePool(request, context) {
       const { submit, term } = authorizeMutation(current, context)
       const before = findPool(term.pipeline.state, request.name, request.node)
-      if (request.lost && !request.dryRun) requirePeersHeard(term, before.spec.node)
+      if (request.lost) await untilPeersHeard(current, before.spec.node, context.signal)
 
       const { outcome, record } = await submit('DeletePool', request)
       return { storagePool: presentRecord(term, pools, record('pool', outcome.name) ?? before) }
