@@ -177,13 +177,15 @@ function sourceOfBackup(backup: Backup, { archives, keepsTokens }: RestoreOrder)
 }
 
 function describeReplay(summary: ReplaySummary): string[] {
-  const { archives, clusterId, counts, position, time, waitingVolumes } = summary
+  const { archives, clusterId, counts, position, stoppedOperations, time, waitingVolumes } = summary
   const contents = `${counts.nodes} node(s), ${counts.vms} VM(s) and ${counts.volumes} volume(s)`
   const waiting = `These volumes wait for a node that may have written alone: ${waitingVolumes.join(', ')}.`
+  const stopped = `These operations would destroy data, and are undone; repeat those that you want: ${stoppedOperations.join(', ')}.`
   return [
     `Roll cluster ${clusterId} forward to transaction ${position.sequence} of ${timeOf(time)}, with ${contents}.`,
     ...archives.map(({ node, standing }) => `${node} ${STANDINGS[standing]}.`),
     ...(waitingVolumes.length > 0 ? [waiting] : []),
+    ...(stoppedOperations.length > 0 ? [stopped] : []),
   ]
 }
 

@@ -229,7 +229,7 @@ it('doubts no volume for a missing keeper that was already marked as lost', () =
     await wait(20_000)
 
     // The store is lost before the transaction that removes the node's replicas.
-    void run('LoseNode', { node: 'n2', acceptDataLoss: false }).catch(() => undefined)
+    void scenario.admin.send('LoseNode', { node: 'n2', acceptDataLoss: false })
     await scenario.until(() => state().nodes.get('n2')?.meta.deletionRequestedAt, 1)
     await wait(2)
     expect((await recover(scenario, loseStore(scenario))).waitingVolumes).toEqual([])
@@ -240,29 +240,36 @@ it('doubts no volume for a missing keeper that was already marked as lost', () =
     await untilWritten(scenario)
   }))
 
-it("keeps a VM's disk if only a missing keeper knew that its reinstall was cancelled", () =>
-  runScenario({}, async (scenario) => {
-    const { createVm, faults, run, state, wait } = scenario
-    const home = await createVm('web', 3)
-    const spec = { url: 'https://images.invalid/os', sha256: 'a'.repeat(64), sha512: '' }
-    await run('CreateImage', { name: 'os', labels: {}, spec })
-    await wait(12_000)
+it.each(['no node', 'only a missing keeper'])(
+  "keeps a VM's disk if %s knew that its reinstall was cancelled",
+  (who) =>
+    runScenario({}, async (scenario) => {
+      const { createVm, faults, run, state, wait } = scenario
+      const home = await createVm('web', 3)
+      const spec = { url: 'https://images.invalid/os', sha256: 'a'.repeat(64), sha512: '' }
+      await run('CreateImage', { name: 'os', labels: {}, spec })
+      await wait(12_000)
 
-    const request = { name: 'web', image: 'os', sshKeys: [], keepVolume: false, requestId: '' }
-    await run('ReinstallVirtualMachine', request)
-    await wait(20)
-    const { name } = state().runningOperation('VirtualMachineReinstall', 'vm/web')!.meta
+      const request = { name: 'web', image: 'os', sshKeys: [], keepVolume: false, requestId: '' }
+      await run('ReinstallVirtualMachine', request)
+      await wait(20)
+      const { name } = state().runningOperation('VirtualMachineReinstall', 'vm/web')!.meta
 
-    // The others miss the cancellation. The node that has it then loses its system disk.
-    const witness = ['n1', 'n2', 'n3'].find((node) => node !== home)!
-    for (const node of ['n1', 'n2', 'n3']) if (node !== witness) faults.cutControl(node)
-    await run('CancelOperation', { name })
-    const lost = loseStore(scenario)
-    faults.destroy(witness)
-    faults.repair((nodes) => nodes.length > 0)
-    await recover(scenario, lost)
+      // The others miss the cancellation. A node that has it then loses its system disk.
+      const witness =
+        who === 'no node' ? undefined : ['n1', 'n2', 'n3'].find((node) => node !== home)
 
-    expect(state().operations.get(name)).toMatchObject({ phase: 'Failed' })
-    await wait(120_000)
-    expect(state().virtualMachines.get('web')!.status.disks[0]!.volume).toBe('web-root')
-  }))
+      for (const node of ['n1', 'n2', 'n3']) if (node !== witness) faults.cutControl(node)
+      await run('CancelOperation', { name })
+      const lost = loseStore(scenario)
+      if (witness) faults.destroy(witness)
+
+      faults.repair((nodes) => nodes.length > 0)
+      const { stoppedOperations } = await recover(scenario, lost)
+
+      expect(stoppedOperations).toEqual(['VirtualMachineReinstall of vm/web'])
+      expect(state().operations.get(name)).toMatchObject({ phase: 'Failed' })
+      await wait(120_000)
+      expect(state().virtualMachines.get('web')!.status.disks[0]!.volume).toBe('web-root')
+    }),
+)

@@ -7,6 +7,7 @@ import { KeelsonError } from '@keelson/shared/errors'
 import type { Position } from '@keelson/shared/model'
 import type { Clock, Rng } from '@keelson/shared/runtime'
 import {
+  destructiveOperations,
   mayHaveLaterOrders,
   missingKeeperWrites,
   unsureOperationWrites,
@@ -71,6 +72,8 @@ export interface ReplaySummary {
   readonly archives: readonly ArchiveSummary[]
   /** The volumes that wait for a keeper without a log, because it may have written alone. */
   readonly waitingVolumes: readonly string[]
+  /** The destructive operations that the recovery fails, each as its kind and subject. */
+  readonly stoppedOperations: readonly string[]
   readonly counts: Readonly<Record<'nodes' | 'records' | 'vms' | 'volumes', number>>
 }
 
@@ -119,7 +122,12 @@ export async function replayArchives(options: ReplayOptions): Promise<Replay> {
   )
 
   const waitingVolumes = volumesInDoubt(state, unread)
-  await recordUnheardNodes(store, history, unread, options)
+  const destructive = destructiveOperations(state)
+  await recordPrecautions(store, history, unread, options)
+
+  const stoppedOperations = destructive
+    .filter(({ meta }) => state.operations.get(meta.name)?.phase !== 'Running')
+    .map(({ kind, subject }) => `${kind} of ${subject}`)
 
   const counts = {
     nodes: state.nodes.size,
@@ -132,7 +140,16 @@ export async function replayArchives(options: ReplayOptions): Promise<Replay> {
   const { clusterId } = options.key
   return {
     store,
-    summary: { clusterId, position, time, keepers, archives, waitingVolumes, counts },
+    summary: {
+      clusterId,
+      position,
+      time,
+      keepers,
+      archives,
+      waitingVolumes,
+      stoppedOperations,
+      counts,
+    },
   }
 }
 
@@ -210,16 +227,16 @@ function requireConfirmation(archives: readonly ArchiveSummary[], options: Repla
 }
 
 /** Commits the precautions, if there are any, as a term of their own. */
-async function recordUnheardNodes(
+async function recordPrecautions(
   store: Store,
   { log, state }: History,
   missing: readonly string[],
   { clock, rng }: ReplayOptions,
 ): Promise<void> {
   const { keepers } = log.last
-  if (missing.length === 0 && state.nodes.sortedIds().every((node) => keepers.includes(node))) {
-    return
-  }
+  const hasHeardAll =
+    missing.length === 0 && state.nodes.sortedIds().every((node) => keepers.includes(node))
+  if (hasHeardAll && destructiveOperations(state).length === 0) return
 
   const stamp = createAdmission({ clock, rng }).stamp(ACTOR)
   const parts = { store, state, term: stamp.uid, checked: false, onFailure: () => undefined }
@@ -228,8 +245,6 @@ async function recordUnheardNodes(
   for (const writes of missingKeeperWrites(state, { keepers, missing }, stamp)) {
     await pipeline.append(writes)
   }
-
-  if (missing.length === 0) return
 
   for (const writes of unsureOperationWrites(state, stamp)) await pipeline.append(writes)
 }
