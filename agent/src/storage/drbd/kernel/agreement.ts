@@ -45,6 +45,18 @@ export function findIdleSyncSource(kernel: KernelResource): KernelPeer | undefin
   return sources.find(({ role }) => role === 'Primary') ?? sources[0]
 }
 
+/**
+ * The peer that a secondary waits for in vain. After the loss of its primary, DRBD 9.3.5 keeps the
+ * disk Consistent until each peer has announced the same loss, which one that had lost that primary
+ * earlier never does. A frozen primary does not take back a Consistent peer.
+ */
+export function findAwaitedPeer({ device, peers, role }: KernelResource): KernelPeer | undefined {
+  const hasPrimary = role === 'Primary' || peers.some((peer) => peer.role === 'Primary')
+  if (device?.disk !== 'Consistent' || hasPrimary || peers.every(isLinked)) return undefined
+
+  return peers.find(({ disk, replication }) => disk === 'UpToDate' && replication === 'Established')
+}
+
 /** Whether the local disk is behind, and a resync could make it UpToDate. */
 function needsResync({ device, peers }: KernelResource): boolean {
   if (device?.disk === 'Inconsistent') return true

@@ -228,7 +228,11 @@ describe('detection of stuck DRBD states', () => {
         ['reconnect'],
       ],
       ['reconnects if there is no primary', [PEER], ['reconnect']],
-      ['waits if the primary may be out of its reach', [PEER, away], []],
+      [
+        'reconnects without a primary in reach only if it is Consistent',
+        [PEER, away],
+        disk === 'Consistent' ? ['reconnect'] : [],
+      ],
       ['waits if no peer is UpToDate', [{ ...PEER, disk }], []],
     ])('%s', (_, peers, remedies) => {
       const state = resource({}, { device: { ...device, disk }, peers })

@@ -4,6 +4,7 @@
  */
 import {
   canClearOutOfSyncBlocks,
+  findAwaitedPeer,
   findIdleSyncSource,
   isOutOfSyncWithoutResync,
 } from './agreement.ts'
@@ -35,6 +36,8 @@ interface Symptom extends HealthProblem {
 }
 
 const MINUTE_MS = 60_000
+/** Longer than a peer takes to notice the loss of the same primary. */
+const AWAITED_PEER_MS = 5_000
 const BEFORE_RESYNC = /^(WFBitMap[ST]|WFSyncUUID|StartingSync[ST])$/
 const TRANSIENT_CONNECTION_STATES: ReadonlySet<string> = new Set([
   'BrokenPipe',
@@ -163,6 +166,11 @@ function findPeerSymptom(
   if (syncSuspended.includes('dependency') && !isAnyResyncRunning) {
     const text = `has a resync with ${peerName} queued, but no other resync is running`
     return { resource, text, ...reconnectIfSafe, graceMs: 2 * MINUTE_MS }
+  }
+
+  if (peer === findAwaitedPeer(kernel)) {
+    const text = `has lost its primary, and stays Consistent beside ${peerName}`
+    return { resource, text, ...reconnectIfSafe, graceMs: AWAITED_PEER_MS }
   }
 
   if (peer === findIdleSyncSource(kernel)) {
