@@ -8,6 +8,7 @@ const DRBD_9 = [
   'cluster-reinstall',
   'cluster-restore',
   'diskless-resync',
+  'dual-primary',
   'failed-disks',
   'failover',
   'generations',

@@ -10,6 +10,9 @@ byte peers[4];  /* with the node itself, unless it is down */
 byte copies[4]; /* the UpToDate disks that a primary's write needs; 0 with quorum off */
 byte primary;
 byte deferred;  /* primaries whose restored quorum has not taken effect */
+byte muted;     /* secondaries that cannot reach their quorum, and so lend none */
+byte pair;      /* the two nodes of a live migration, until one is confirmed */
+byte overtaken; /* those of them that have missed a write while they were primary */
 
 /* The disks. A write that misses a disk begins a generation, and an empty disk has generation 0. */
 byte generation[4];
@@ -36,9 +39,15 @@ bool checks_oneWriter, checks_enoughDisks, checks_hasAllWrites, checks_keepsLast
 #define IS_NOT_NEWER(m, n)    (generation[m] <= generation[n])
 #define DISKLESS              (remote | failed)
 #define DATA_OF(n)            (IN(DISKLESS, n) -> exposed : generation[n])
+#define HAS_DATA_OF(m, n)     (DATA_OF(m) == DATA_OF(n))
 #define WITH_GENERATION(g)    (upToDate & THOSE(HAS_GENERATION, g))
 #define IN_SYNC_WITH(n)       (THOSE(LINKED, n) & WITH_GENERATION(DATA_OF(n)))
 #define INCONSISTENT          (ALL & ~upToDate & ~DISKLESS)
+
+/* DRBD neither outdates nor disconnects a primary whose peers take the writes of another. */
+#define AHEAD_UNNOTICED(n) \
+  (IN(overtaken, n) -> \
+   THOSE(LINKED, n) & upToDate & ~pair & ~THOSE(IS_NOT_NEWER, n) : 0)
 
 /* Disk states decide only between equal generations, so an empty disk syncs from a stale one. */
 #define CAN_SYNC(n, source) \
@@ -113,19 +122,19 @@ inline promoteBeside(n, source) {
 #define COUNTED(n, disks) \
   ((disks) | (WITHOUT(MINIMUM_REDUNDANCY) -> THOSE(LINKED, n) & INCONSISTENT : 0))
 #define HAS_QUORUM(n, disks) \
-  (IN(DISKLESS, n) -> (disks) : \
+  (IN(DISKLESS, n) -> (disks) & ~muted : \
    IN(disks, n) && (IN(deferred, n) || SIZE(COUNTED(n, disks)) >= copies[n]))
 
 #define MAY_MISS(m) if :: IN(disks, m) && newest <= partitions -> REMOVE(disks, m) :: true fi
 
 inline chooseDisks(n) {
   IN(primary & guests, n) && DATA_OF(n) ->
-  disks = IN_SYNC_WITH(n);
+  disks = IN_SYNC_WITH(n) | AHEAD_UNNOTICED(n);
   MAY_MISS(A); MAY_MISS(B); MAY_MISS(C); MAY_MISS(D)
 }
 
 inline write(n) {
-  WHEN(HAS_QUORUM(n, disks) && (newest <= partitions || disks == WITH_GENERATION(DATA_OF(n))))
+  WHEN(HAS_QUORUM(n, disks) && (newest <= partitions || !(WITH_GENERATION(DATA_OF(n)) & ~disks)))
     printf("%c writes to the disks %x\n", 'A' + n, disks);
     CHECK(oneWriter, n == owner);
     CHECK(hasAllWrites, DATA_OF(n) == newest);
@@ -138,6 +147,7 @@ inline write(n) {
     REACHED(BORROWED_WRITE, !listed && SIZE(disks) == 1);
 
     WHEN(disks != WITH_GENERATION(newest) || (failed & THOSE(HAS_GENERATION, newest)))
+      overtaken = overtaken | pair & primary & ~DISKLESS & ~disks;
       newest++;
       EACH(node) {
         WHEN(IN(disks, node)) generation[node] = newest END

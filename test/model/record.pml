@@ -9,6 +9,7 @@ byte attached;
 byte refused;      /* Replaced or Stopped */
 byte unconfirmed;
 byte target;       /* the target of a live migration, until it is confirmed */
+byte excluded;     /* the replicas that are refused while there are two primaries */
 
 byte listed;       /* the sole copies */
 byte alone;        /* those in stage Alone; the others are Ending or Guarded */
@@ -17,6 +18,8 @@ byte borrowing;    /* those that are remote */
 #define STAYING   (replicas & ~retired)
 #define COPIES    MAX(2, MIN(wanted, SIZE(STAYING)) / 2 + 1)
 #define CONFIRMED (attached & ~unconfirmed)
+#define ADMITTED  (STAYING & ~excluded)
+#define IS_DUAL   (target && (SIZE(writers) > 1 || !(target & writers)))
 
 /*
  * Reports can be late by any amount. These sets hold all that a node could have reported at any
@@ -24,7 +27,8 @@ byte borrowing;    /* those that are remote */
  */
 byte compared[4];  /* the disks that DRBD had compared with its own, which stayed UpToDate */
 byte sawCopies;    /* the nodes that saw COPIES staying replicas in sync */
-byte sawAll;       /* the nodes that saw all staying replicas in sync */
+byte sawAll;       /* the nodes that saw all admitted replicas in sync */
+byte sawPartner;   /* the nodes of a migration that saw the other one with the same data */
 byte lagging;      /* the nodes that have not reported `configured` */
 
 inline beginEpoch(concerned) {
@@ -32,27 +36,32 @@ inline beginEpoch(concerned) {
     WHEN(IN(concerned, node)) compared[node] = 0 END
   }
   sawCopies = sawCopies & ~(concerned);
-  sawAll = sawAll & ~(concerned)
+  sawAll = sawAll & ~(concerned);
+  sawPartner = sawPartner & ~(concerned)
 }
 
 /* The desired state. A node that is retired or no longer a member is down. */
 #define MEMBERS (STAYING | writers & remote)
-#define DESIRED_PEERS(n) \
-  (IN(MEMBERS, n) -> MEMBERS & ~(WITHOUT(REFUSAL) -> 0 : BUT(refused, n)) : 0)
+#define REFUSED \
+  ((WITHOUT(REFUSAL) -> 0 : refused) | (WITHOUT(REFUSAL_OF_EXCLUDED) -> 0 : excluded))
+#define DESIRED_PEERS(n) (IN(MEMBERS, n) -> MEMBERS & ~BUT(REFUSED, n) : 0)
 
-/* A migration's target may be stale, so it needs as many disks as would prove it current. */
-#define PROVING_COPIES \
-  (listed && !WITHOUT(ALL_BESIDE_AN_ENTRY) -> SIZE(replicas) : SIZE(replicas) - provenCopies + 1)
-#define MUST_PROVE(n) \
-  (IN(target, n) && !WITHOUT(TARGET_COPIES) && (SIZE(writers) > 1 || !WITHOUT(COPIES_UNTIL_PROVEN)))
+/* Two primaries need every disk. So does one that may lack the writes of the other's grant. */
+#define NEEDS_ALL(n) \
+  (IS_DUAL -> !WITHOUT(ALL_IN_DUAL) && (IN(target, n) || !WITHOUT(ALL_ON_THE_SOURCE)) : \
+   IN(unconfirmed & pair, n) && BUT(listed, n) && !WITHOUT(ALL_BESIDE_AN_ENTRY))
 #define DESIRED_COPIES(n) \
-  (!IN(attached, n) || IN(alone, n) -> 0 : (MUST_PROVE(n) -> MAX(COPIES, PROVING_COPIES) : COPIES))
+  (!IN(attached, n) || IN(alone, n) -> 0 : (NEEDS_ALL(n) -> MAX(COPIES, SIZE(ADMITTED)) : COPIES))
+
+/* A source without a disk may borrow quorum only from the target. */
+#define DESIRED_MUTED(n) (IS_DUAL && (pair & remote) && !IN(pair, n) && !WITHOUT(ONE_LENDER))
 
 inline applyDesiredState(n) {
   peers[n] = DESIRED_PEERS(n);
   PUT(deferred, n, IN(attached & ~alone & primary, n) && (IN(deferred, n) || !copies[n]));
   copies[n] = DESIRED_COPIES(n);
   PUT(primary, n, IN(attached, n));
+  PUT(muted, n, DESIRED_MUTED(n));
 
   WHEN(!IN(attached, n))
     REMOVE(guests, n);
@@ -62,7 +71,7 @@ inline applyDesiredState(n) {
 
 /* The worst agent takes each permission at once, and each restriction late or never. */
 #define RESTRICTS(n) \
-  ((peers[n] & ~DESIRED_PEERS(n)) || \
+  ((peers[n] & ~DESIRED_PEERS(n)) || DESIRED_MUTED(n) && !IN(muted, n) || \
    (IN(primary, n) && (!IN(attached, n) || copies[n] < DESIRED_COPIES(n))))
 
 inline catchUp(n) {
@@ -78,12 +87,12 @@ inline catchUp(n) {
 #define READS_COMPARISONS(n) \
   (!writers || writers == (unconfirmed & (DISKLESS | ONLY(n))) || READS_ALL)
 #define READS_SYNC(n) \
-  (IN(listed & ~alone & ~borrowing, n) || READS_ALL || \
+  (IN(listed & ~alone & ~borrowing, n) || READS_ALL || (target & ~writers) && IN(writers, n) || \
    (retired || provenCopies < COPIES) && (!writers || IN(CONFIRMED, n)))
 
 /* The handshake decides this, so it holds before the bitmaps are exchanged or a resync runs. */
 #define COMPARED_WITH(n) \
-  (THOSE(LINKED, n) & (THOSE(IS_NOT_NEWER, n) & ~DISKLESS | \
+  (THOSE(LINKED, n) & (THOSE(IS_NOT_NEWER, n) & ~DISKLESS | AHEAD_UNNOTICED(n) | \
     (WITHOUT(GENERATION_ORDER) -> INCONSISTENT : 0) | \
     (WITHOUT(FAILED_IS_UNCOMPARED) -> failed : 0)))
 
@@ -95,10 +104,14 @@ inline report(n) {
     compared[n] = compared[n] | nodes & COMPARED_WITH(n)
   END;
 
+  WHEN(IS_DUAL && IN(pair & upToDate, n) && !(pair & ~(THOSE(LINKED, n) & THOSE(HAS_DATA_OF, n))))
+    ADD(sawPartner, n)
+  END;
+
   WHEN(READS_SYNC(n) && IN(upToDate | DISKLESS & primary, n))
     nodes = nodes & IN_SYNC_WITH(n) & STAYING;
     WHEN(SIZE(nodes) >= COPIES) ADD(sawCopies, n) END;
-    WHEN(nodes == STAYING) ADD(sawAll, n) END
+    WHEN((nodes & ADMITTED) == ADMITTED) ADD(sawAll, n) END
   END
 }
 

@@ -54,10 +54,8 @@ inline takeOverEntry(n) {
   END
 }
 
-/* Beside another primary, only one node gets a grant, and only if the other depends on its disk. */
-#define MAY_GRANT_IN_DUAL(n) \
-  (SIZE(writers) == 2 && (SIZE(replicas) <= COPIES || WITHOUT(NO_GRANT_IN_DUAL)) && \
-   (!BUT(listed, n) || WITHOUT(ONE_GRANT)))
+/* Beside another primary, only the source gets a grant. The target depends on its disk. */
+#define MAY_GRANT_IN_DUAL(n) (SIZE(writers) == 2 && (!IN(target, n) || WITHOUT(ONE_GRANT)))
 
 inline grant(n) {
   IN(attached & ~alone & ~borrowing, n) && (IN(CONFIRMED, n) || MAY_GRANT_IN_DUAL(n)) ->
@@ -77,6 +75,7 @@ inline endGrant(n) {
 /* Only enough disks after `configured` show that quorum is in effect, and that peers caught up. */
 inline unlist(n) {
   IN(listed & ~alone & ~borrowing, n) &&
+  (!pair || IS_DUAL && IN(sawAll, n) || WITHOUT(TARGET_IN_SYNC)) &&
   (IN(sawCopies, n) || WITHOUT(SYNC_AFTER_GUARDING) && !IN(lagging, n)) ->
   printf("%c is no longer listed\n", 'A' + n);
   REMOVE(listed, n);
@@ -128,14 +127,33 @@ inline attach(n) {
   startGuest(n)
 }
 
-inline attachTarget(n) {
+inline beginMigration(n) {
   migrationsLeft && IS_FREE(n) && CONFIRMED && IN(STAYING, n) ->
-  printf("%c is Attached as a migration's target\n", 'A' + n);
+  printf("%c is Waiting as a migration's target\n", 'A' + n);
   migrationsLeft--;
+  target = ONLY(n);
+  pair = writers | target;
+  beginEpoch(ALL)
+}
+
+/* The replica may be the only one with a write from before the source needed the target. */
+inline exclude(n) {
+  IS_DUAL && IN(ADMITTED & ~pair, n) && SIZE(ADMITTED) > COPIES &&
+  (sawPartner || WITHOUT(PARTNER_IN_SYNC)) ->
+  printf("%c is excluded\n", 'A' + n);
+  ADD(excluded, n);
+  beginEpoch(ALL)
+}
+
+/* The source requires the target's disk, and has it in sync. */
+inline attachTarget(n) {
+  IN(target & ~writers, n) && (CONFIRMED & sawAll & ~alone & ~lagging) &&
+  !((pair & remote) && (lagging & ADMITTED)) ->
+  printf("%c is Attached as a migration's target\n", 'A' + n);
   ADD(writers, n);
   ADD(attached, n);
   unconfirmed = writers;
-  target = ONLY(n)
+  beginEpoch(target)
 }
 
 /* QEMU does this, whatever DRBD's links are. */
@@ -154,6 +172,10 @@ inline confirm(n) {
   REACHED(HANDOVER, IN(target & guests, n));
   unconfirmed = 0;
   target = 0;
+  pair = 0;
+
+  /* A diskless source that gets the guest back continues beside a current replica. */
+  WHEN(IN(remote, n) && owner != n) exposed = 0 END;
   startGuest(n)
 }
 
@@ -188,7 +210,8 @@ inline endWriter(n, epochPart) {
   WHEN(IN(writers, n) && !WITHOUT(epochPart)) beginEpoch(ALL) END;
   REMOVE(writers, n);
   REMOVE(unconfirmed, n);
-  REMOVE(target, n)
+  WHEN(!(target & writers)) target = 0 END;
+  WHEN(!(pair & unconfirmed)) pair = 0 END
 }
 
 /* Without an epoch, a report from before the promotion would do. */
@@ -215,9 +238,8 @@ inline stop(n) {
 
 byte failedEarlier; /* the disks that had failed when the last retirement began */
 
-/* A new disk would give the other primary a quorum without the one that has a grant. */
 inline addReplica(n) {
-  IN(spare, n) && (!(unconfirmed & ~remote) || WITHOUT(NO_ADD_IN_DUAL)) ->
+  IN(spare, n) ->
   printf("%c gets an empty replica\n", 'A' + n);
   spare = 0;
   ADD(replicas, n);
@@ -275,6 +297,8 @@ inline raiseCopies(n) {
 /* Merges states that differ only in their past. */
 inline forget() {
   compactGenerations();
+  overtaken = overtaken & pair & primary;
+  WHEN(!IS_DUAL) sawPartner = 0 END;
   WHEN(!guests) owner = A END;
   WHEN(!retired) failedEarlier = 0 END;
   node = 0;
@@ -301,6 +325,8 @@ proctype steps(byte n) {
     :: d_step { catchUp(n) }
 
     :: d_step { attach(n) }
+    :: d_step { beginMigration(n) }
+    :: d_step { exclude(n) }
     :: d_step { attachTarget(n) }
     :: d_step { confirm(n) }
     :: d_step { detach(n) }
@@ -320,7 +346,7 @@ proctype steps(byte n) {
     :: d_step { deleteRetired(n) }
     :: d_step { raiseCopies(n) }
     fi;
-    d_step { runAgents(); forget() }
+    d_step { WHEN(!IS_DUAL) excluded = 0 END; runAgents(); forget() }
   }
   od
 }

@@ -45,17 +45,15 @@
 #define RAISING_EPOCH 46
 
 /* What a migration in a pair needs. */
-#define ONE_GRANT      50
-#define NO_ADD_IN_DUAL 51
+#define ONE_GRANT 50
 
 /* What a migration in a triple needs. */
-#define NO_GRANT_IN_DUAL      55
+#define ALL_IN_DUAL           53
+#define ALL_ON_THE_SOURCE     54
+#define REFUSAL_OF_EXCLUDED   55
 #define ALL_BESIDE_AN_ENTRY   56
 #define PROOF_AFTER_MIGRATION 57
-
-/* What a migration in a move needs. */
-#define TARGET_COPIES       60
-#define COPIES_UNTIL_PROVEN 61
+#define TARGET_IN_SYNC        58
 
 /* What a remote writer needs. */
 #define REMOTE_ENTRY       65
@@ -63,6 +61,8 @@
 #define REFUSAL_BY_ALL     67
 #define CURRENT_SOURCES    68
 #define PROOF_AFTER_REBOOT 69
+#define ONE_LENDER         70
+#define PARTNER_IN_SYNC    71
 
 /* What a pair allows. */
 #define PAIR_FAILOVER  100

@@ -85,6 +85,8 @@ export interface WorldOptions {
 
 const UNSOUND = /(broken invariants|operations went astray|store is at |TypeError: )[^"]*/
 const START_MS = Date.UTC(2030, 0, 1)
+/** The second is what users get. The agent needs more repairs for the first. */
+const DRBD_9_VERSIONS = ['9.2.19', '9.3.5']
 
 /** Builds the world of a seed; nothing runs yet. */
 export function createWorld(seed: number, options: WorldOptions = {}): World {
@@ -108,7 +110,7 @@ export function createWorld(seed: number, options: WorldOptions = {}): World {
 
   // Some clusters have only what comes with Linux: two replicas, and no majorities.
   const drbd = options.drbd ?? (rng.next() < 0.25 ? 8 : 9)
-  const moduleVersion = drbd === 8 ? '8.4.11' : '9.2.19'
+  const moduleVersion = drbd === 8 ? '8.4.11' : DRBD_9_VERSIONS[seed % DRBD_9_VERSIONS.length]!
   const replication = createFakeReplicationNetwork({
     syncBytesPerSecond: options.syncBytesPerSecond,
     clock,

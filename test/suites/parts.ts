@@ -135,6 +135,11 @@ const DEFINITIONS: Readonly<Record<Tier, readonly Definition[]>> = {
       'coordinator',
       'agent',
     ]),
+    script('storage-faults', 'node test/sim/main.ts --mix storage --seeds 30', [
+      'simulation',
+      'coordinator',
+      'agent',
+    ]),
     script('simulation', 'node test/sim/main.ts --mix sequential --seeds 20', [
       'simulation',
       'coordinator',

@@ -101,6 +101,7 @@
     [
       simulation,
       overlapping-faults,
+      storage-faults,
       long/simulation-1,
       long/simulation-2,
       long/simulation-3,

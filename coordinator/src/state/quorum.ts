@@ -3,6 +3,7 @@
 import type { QuorumMode, Replica, Volume } from '@keelson/shared/model'
 import type { StateView } from './cluster-state.ts'
 import { copiesFor, recordedCopies } from './copies.ts'
+import { dualPrimaryDisks, isDualPrimary, quorumLenderOf } from './dual-primary.ts'
 import { dataReplicas } from './replicas.ts'
 import { replicationProfileOf } from './replication.ts'
 
@@ -23,23 +24,40 @@ export function writesAloneByDesign(state: StateView, volume: Volume): boolean {
 
 /** The UpToDate disks without which DRBD completes no write on the node; undefined for one. */
 export function requiredCopies(state: StateView, volume: Volume, node: string): number | undefined {
-  const { attachments = [], soleCopies = [], writers = [] } = volume.status
+  const { retiredNodes = [], soleCopies = [], writers = [] } = volume.status
   if (soleCopies.some((copy) => copy.node === node && copy.stage === 'Alone')) return undefined
 
   // A writer of such a volume has the grant above, unless it has yet to be proven current.
   // One that is detaching may still have writes in flight.
-  const stage = writers.find((writer) => writer.node === node)?.stage
+  const { isUnconfirmed, stage } = writers.find((writer) => writer.node === node) ?? {}
   const isWriting = stage === 'Attached' || stage === 'Detaching'
   if (writesAloneByDesign(state, volume) && !isWriting) return undefined
 
-  // Two primaries must not be able to continue apart, as they could with two of four disks each.
-  // The one that remains may have missed writes, and needs as many disks until it is proven.
-  const isUnconfirmed = writers.some((writer) => writer.node === node && writer.isUnconfirmed)
-  return attachments.length > 1 || isUnconfirmed ? dualPrimaryCopies(volume) : wantedCopies(volume)
+  if (isDualPrimary(volume)) return dualPrimaryCopiesOn(volume, node)
+  if (!isUnconfirmed) return wantedCopies(volume)
+
+  // Another node's writes may be on any disk, and DRBD tells a running primary so only when it
+  // connects to one of them anew.
+  const mayLackWrites = soleCopies.some((copy) => copy.node !== node)
+  const diskCount = dataReplicas(volume).length + retiredNodes.length
+  return mayLackWrites ? Math.max(wantedCopies(volume), diskCount) : provingCopies(volume)
+}
+
+/** The disks that a confirmed writer with a disk needs, unless it has a grant. */
+export function usualCopies(volume: Volume): number {
+  const wanted = wantedCopies(volume)
+  return isDualPrimary(volume) ? Math.max(wanted, dualPrimaryDisks(volume).length) : wanted
+}
+
+function dualPrimaryCopiesOn(volume: Volume, node: string): number {
+  const lender = quorumLenderOf(volume) ?? node
+
+  // A node that is one disk short would keep its quorum, with a client as its tiebreaker.
+  return lender === node ? usualCopies(volume) : dataReplicas(volume).length + 2
 }
 
 /** So many disks that they include one of any that another node may have written to. */
-export function dualPrimaryCopies(volume: Volume, addedReplicas: number = 0): number {
+export function provingCopies(volume: Volume, addedReplicas: number = 0): number {
   const diskCount = dataReplicas(volume).length + addedReplicas
   const retiredCount = volume.status.retiredNodes?.length ?? 0
   return Math.max(wantedCopies(volume), diskCount + retiredCount - recordedCopies(volume) + 1)

@@ -223,7 +223,7 @@ export function withQuorumHistory(record: unknown): unknown {
   const volume = withSourceBack(record as Volume)
   if (!usesDrbd(volume)) return volume
 
-  const { soleCopies = [], writers: newWriters = [], ...status } = volume.status
+  const { dualPrimary: _, soleCopies = [], writers: newWriters = [], ...status } = volume.status
   const dataNodes = status.replicas.filter(hasData).map(({ node }) => node)
 
   const replicas = status.replicas.map((replica): OldReplica => {

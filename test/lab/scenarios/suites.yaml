@@ -22,6 +22,7 @@
       generations,
       connection-gate,
       replica-safety,
+      dual-primary,
       interrupted-moves,
       random-faults,
       tiebreaker-upgrade,

@@ -31,6 +31,8 @@ export const GUARDS = {
   mayLeaveSecondPrimary: coordinator('storage/replica/grants', true),
   mayHaveOnlyCopy: coordinator('storage/replica/lost-replica', false),
   requiredCopies: { file: 'coordinator/src/state/quorum.ts', permit: undefined },
+  isDualPrimary: { file: 'coordinator/src/state/dual-primary.ts', permit: false },
+  quorumLenderOf: { file: 'coordinator/src/state/dual-primary.ts', permit: undefined },
   heldSource: { file: 'coordinator/src/state/retired-replicas.ts', permit: undefined },
   isTransferred: coordinator('storage/replica/transfer', true),
   isConfirmedOff: coordinator('storage/replica/unreachable-node', true),
@@ -62,6 +64,8 @@ export const MUTANTS: Readonly<Record<string, Record<string, readonly GuardName[
   storage: {
     'write beside another writer': ['requireUnused', 'mayWrite', 'mayLeaveSecondPrimary'],
     'write to one disk without a grant': ['requiredCopies'],
+    'let two primaries write without each other': ['isDualPrimary'],
+    'lend quorum to a diskless primary beside another': ['quorumLenderOf'],
     'trust a diskless writer to count disks': ['canEnforceCopies'],
     // Without the second, the entry would still wait until the writer has applied its new epoch.
     'end a sole copy while its writer needs no quorum': ['willStayRedundant', 'configurationOf'],

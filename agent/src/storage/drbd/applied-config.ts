@@ -30,6 +30,9 @@ export function isConfigured(
   const isStricter = copiesOf(setting) > 0 && copiesOf(record.quorum) > copiesOf(setting)
   if (!hasPeers || (record.quorum !== setting && !isStricter)) return false
 
+  // Beside a second primary, one without a disk is not meant to meet its setting, but to borrow.
+  if (desired.replication.hasSecondPrimary && kernel.device?.disk === 'Diskless') return true
+
   // DRBD accepts a setting that a running primary cannot meet, but lets that primary write on.
   const isWriting = kernel.role === 'Primary' && !isIsolatedPrimary(kernel)
   return !isWriting || hasEnoughDisks(kernel, setting)

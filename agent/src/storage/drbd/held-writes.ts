@@ -1,9 +1,10 @@
 /**
  * Decides when a frozen primary must begin a data generation before it writes again. Pure.
  *
- * DRBD 9 can drop the generation that was due when it lost quorum (`lost-generation.ts`). It would
- * resume with the first peer that returns, and take the next one for UpToDate without a resync. So
- * a frozen primary requires all of its replicas, until it has asked for that generation again.
+ * Before 9.2.21 and 9.3.5, DRBD can drop the generation that was due when it lost quorum
+ * (`lost-generation.ts`). It would resume with the first peer that returns, and take the next one
+ * for UpToDate without a resync. So a frozen primary requires all of its replicas, until it has
+ * asked for that generation again.
  */
 
 import { isLinked } from '@keelson/shared/model'
@@ -11,13 +12,30 @@ import type { ResourceConfig } from './driver.ts'
 import type { KernelPeer } from './kernel/index.ts'
 import type { RoleInput } from './plan-role.ts'
 import { copiesOf, hasEnoughDisks, type QuorumSetting, quorumSettingOf } from './quorum-setting.ts'
+import { peersToCutOff } from './records.ts'
 import { hasSeveralDataPeers } from './sync-source.ts'
 
 /** The quorum setting that the kernel should have now. */
 export function quorumSettingNow(input: RoleInput): QuorumSetting {
-  return holdsWrites(input)
-    ? dataReplicaCount(input.config)
-    : quorumSettingOf(input.config.replication, input.profile)
+  if (holdsWrites(input)) return dataReplicaCount(input.config)
+
+  const desired = quorumSettingOf(input.config.replication, input.profile)
+  return settingUntilRefusal(input, desired) ?? desired
+}
+
+/**
+ * One of two primaries keeps its number of disks until it refuses the replicas that it is to do
+ * without. Otherwise one of those could return, and take the place of the other primary.
+ */
+function settingUntilRefusal(
+  { config, record }: RoleInput,
+  desired: QuorumSetting,
+): QuorumSetting | undefined {
+  if (!config.replication.hasSecondPrimary || copiesOf(desired) === 0) return undefined
+  if (peersToCutOff(record, config).length === 0) return undefined
+
+  const applied = record?.quorum ?? dataReplicaCount(config)
+  return copiesOf(applied) > copiesOf(desired) ? applied : undefined
 }
 
 /** Whether the kernel requires more disks than `setting`, as after `disconnected-handler.ts`. */
@@ -60,6 +78,8 @@ export function mayResumeWithoutPeer(input: RoleInput): boolean {
 }
 
 function holdsWrites(input: RoleInput): boolean {
+  if (input.profile.keepsDueGeneration) return false
+
   return mayResumeWithoutPeer(input) && !input.record?.isGenerationRequested
 }
 

@@ -18,6 +18,8 @@ export interface DrbdProfile {
   readonly canPromoteDiskless: boolean
   /** Whether a primary can be demoted while its device is open. */
   readonly canForceSecondary: boolean
+  /** Whether a data generation stays due if the primary loses quorum while it begins one. */
+  readonly keepsDueGeneration: boolean
   /** Whether `suspend-io` freezes the file system itself. It does nothing if that is frozen. */
   readonly freezesOnSuspend: boolean
   /** Whether module and tools know the option `resync-without-replication`. */
@@ -39,6 +41,11 @@ export function peerSlots(kind: ProfileKind): number {
 const SKIP_IS_SAFE = [
   [9, 2, 17],
   [9, 3, 3],
+]
+
+const KEEPS_DUE_GENERATION = [
+  [9, 2, 21],
+  [9, 3, 5],
 ]
 
 const FORCES_SECONDARY = { module: [9, 1, 7], tools: [9, 21, 0] }
@@ -107,6 +114,7 @@ export function profileOf(moduleVersion: string, toolsVersion: string): DrbdProf
     canSkipFirstSync,
     canPromoteDiskless,
     canForceSecondary,
+    keepsDueGeneration: includesFix(module, KEEPS_DUE_GENERATION),
     freezesOnSuspend,
     hasResyncReplicationOption,
   }
@@ -124,6 +132,7 @@ function drbd84Profile(versions: { moduleVersion: string; toolsVersion: string }
     canSkipFirstSync: true,
     canPromoteDiskless: false,
     canForceSecondary: false,
+    keepsDueGeneration: true,
     freezesOnSuspend: false,
     hasResyncReplicationOption: false,
   }

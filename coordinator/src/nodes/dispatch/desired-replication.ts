@@ -26,6 +26,7 @@ import {
 import {
   connectedReplicas,
   firstReplica,
+  isExcluded,
   isLimitedToTwoNodes,
   replicationAddressProblem,
   replicationProfileOf,
@@ -122,7 +123,7 @@ function desiredPeer(state: StateView, volume: Volume, own: Replica, peer: Repli
   const record = state.nodes.get(node)
   const isUnusable = record && (!replicationProfileOf(record) || replicationAddressProblem(record))
   const address =
-    isUnusable || isRetired(volume, peer) || isReplaced(volume, node)
+    isUnusable || isRetired(volume, peer) || isReplaced(volume, node) || isExcluded(volume, node)
       ? refusedAddress(state.nodes.get(own.node)?.status.replication?.address ?? '', nodeId)
       : record?.status.replication?.address
 

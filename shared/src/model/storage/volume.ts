@@ -93,6 +93,11 @@ export interface VolumeStatus extends contract.VolumeStatus {
   /** Both ends of an interrupted move stayed in one failure domain; healing moves one away. */
   readonly crowdedNodes?: readonly string[]
   readonly writers?: readonly PossibleWriter[]
+  /** Set from a second attachment until one of the two nodes has provably stopped writing. */
+  readonly dualPrimary?: {
+    /** The replicas that their peers refuse meanwhile. */
+    readonly excludedNodes: readonly string[]
+  }
   /** The disks that have each write, apart from sole copies; unset for two. */
   readonly copies?: number
   readonly replicas: readonly Replica[]

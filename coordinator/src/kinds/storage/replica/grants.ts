@@ -13,8 +13,10 @@ import {
 } from '@keelson/shared/model'
 import {
   dataReplicas,
+  isExcluded,
   isLimitedToTwoNodes,
   type StateView,
+  usualCopies,
   wantedCopies,
   writesAloneByDesign,
 } from '../../../state/index.ts'
@@ -144,7 +146,7 @@ function mayWriteAlone(
 
   // A resize makes the peers Inconsistent, and the writer's DRBD does not always notice.
   if (isDiskful(replica) && isGrowing(volume)) return true
-  if (inSyncCount >= wantedCopies(volume)) return stage === 'Alone' && mayResyncAgain(volume)
+  if (inSyncCount >= usualCopies(volume)) return stage === 'Alone' && mayResyncAgain(volume)
   if (stage === 'Alone' || stage === 'Ending') return true
 
   // A diskless writer needs the grant even if it keeps quorum as its own tiebreaker. DRBD then
@@ -154,7 +156,7 @@ function mayWriteAlone(
 
 /**
  * Of two primaries, either may have the guest, and the other would miss its writes. Only the source
- * of a pair may go on, and only without its target's node: that target cannot write by itself.
+ * may go on, and only without its target's node: that target cannot write by itself.
  */
 function mayLeaveSecondPrimary(state: StateView, volume: Volume, node: string): boolean {
   const second = activeWriters(volume).find((writer) => writer.node !== node)?.node
@@ -176,7 +178,10 @@ function isGrowing({ spec, status }: Volume): boolean {
 
 /** Whether the missing peers may be about to connect, or may offer two disks elsewhere. */
 function shouldAwaitPeers(state: StateView, volume: Volume, writer: Replica, now: number): boolean {
-  const peers = dataReplicas(volume).filter(({ node }) => node !== writer.node)
+  const peers = dataReplicas(volume).filter(
+    ({ node }) => node !== writer.node && !isExcluded(volume, node),
+  )
+
   const missing = peers.filter(({ node }) => !isConnected(writer, node))
   if (missing.every(({ node, phase }) => !isOnline(state, node) || phase === 'Failed')) return false
 

@@ -5,8 +5,8 @@ import type { Replica, Volume } from '@keelson/shared/model'
 import { OUT_OF_SYNC } from '@keelson/shared/model'
 import {
   dataReplicas,
-  dualPrimaryCopies,
   isLimitedToTwoNodes,
+  provingCopies,
   type StateView,
 } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
@@ -124,7 +124,7 @@ function whyMembersMustStay(state: StateView, volume: Volume): Obstacle | undefi
   // write needs, and its own resync does not begin while a write is frozen.
   const hasSpareDisk = activeWriters(volume).some(({ node }) => {
     const writer = findReplica(volume, node)
-    return writer && inSyncWith(state, volume, writer).length >= dualPrimaryCopies(volume, 1)
+    return writer && inSyncWith(state, volume, writer).length >= provingCopies(volume, 1)
   })
   if (hasSpareDisk && !isLimitedToTwoNodes(state, volume)) return undefined
 

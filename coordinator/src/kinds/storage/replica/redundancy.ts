@@ -10,6 +10,7 @@ import {
   MINIMUM_COPIES,
   recordedCopies,
   type StateView,
+  usualCopies,
   wantedCopies,
 } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
@@ -39,7 +40,10 @@ export function recordRedundancy(state: StateView, original: Volume, now: number
 
   // A held source may rejoin without the writes that the entries stand for.
   const isHeld = heldSource(volume) !== undefined
-  if (!isHeld && proof.diskCount >= wanted && willStayRedundant(state, volume, proof)) {
+
+  // One of two primaries can be in sync with enough disks, and still lack the other's writes.
+  const isOnEnoughDisks = proof.diskCount >= usualCopies(volume)
+  if (!isHeld && isOnEnoughDisks && willStayRedundant(state, volume, proof)) {
     const settled = withStatus(volume, { retiredNodes: undefined, soleCopies: undefined })
     return withCopies(settled, wanted)
   }

@@ -151,22 +151,80 @@ describe('a writer', () => {
     expect(acceptsPeer(told(cluster, 'b'), 'a')).toBe(true)
     expect(writersOf(cluster)).toEqual(['b Attached'])
   })
+})
 
-  it('needs a new proof, and gets no grant before it, after a live migration', async () => {
-    const cluster = await withReplicas(3, ATTACH, 'volume attach v --node b --shared 60000')
-    expect(writersOf(cluster)).toEqual(['a Attached', 'b Attached'])
+describe('two primaries', () => {
+  const SHARE = 'volume attach v --node b --shared 60000'
+  const copiesOn = (cluster: ModelCluster, nodes: string) =>
+    [...nodes].map((node) => told(cluster, node).copies)
+
+  it.each([2, 3, 5])('need all %i disks until one of them has stepped down', async (count) => {
+    const cluster = await withReplicas(count, ATTACH, SHARE)
+    expect(copiesOn(cluster, 'ab')).toEqual([count, count])
 
     report(cluster, 'a', { without: 'b' })
-    report(cluster, 'b', { without: 'ac' })
-    expect(soleCopiesOf(cluster)).toEqual([])
+    report(cluster, 'b', { without: 'a' })
+    await cluster.script('volume detach v --node a')
+    expect([soleCopiesOf(cluster), copiesOn(cluster, 'ab')]).toEqual([[], [count, count]])
+
+    report(cluster, 'a', { without: 'b' })
+    expect(writersOf(cluster)).toEqual(['b Attached'])
+    expect(statusOf(cluster).dualPrimary).toBeUndefined()
+  })
+
+  it('do without a lost replica, and refuse it until one of them has stepped down', async () => {
+    const cluster = await withReplicas(3, ATTACH, SHARE)
+    report(cluster, 'a', { without: 'c' })
+    cluster.settle()
+    expect([soleCopiesOf(cluster), copiesOn(cluster, 'ab')]).toEqual([[], [2, 2]])
+    for (const node of 'ab') expect(acceptsPeer(told(cluster, node), 'c')).toBe(false)
 
     await cluster.script('volume detach v --node a')
-    report(cluster, 'b', { without: 'ac' })
-    expect(writersOf(cluster)).toEqual(['a Detaching', 'b Attached unconfirmed'])
-    expect(told(cluster, 'b').copies).toBe(2)
+    expect(acceptsPeer(told(cluster, 'b'), 'c')).toBe(false)
 
+    report(cluster, 'a')
+    expect(acceptsPeer(told(cluster, 'b'), 'c')).toBe(true)
+  })
+
+  it('exclude no replica for a node that has lost all of its peers', async () => {
+    const cluster = await withReplicas(3, ATTACH, SHARE)
+    report(cluster, 'b', { without: 'ac' })
+    expect(statusOf(cluster).dualPrimary).toEqual({ excludedNodes: [] })
+  })
+
+  it('let the source go on without a lost target, which then needs a proof and every disk', async () => {
+    const cluster = await withReplicas(3, ATTACH, SHARE)
+    powerOff(cluster, 'b', 'ca')
+    expect([soleCopiesOf(cluster), copiesOn(cluster, 'ab')]).toEqual([['a Alone'], [undefined, 3]])
+
+    await cluster.script('volume detach v --node a')
+    report(cluster, 'a', { without: 'b' })
+    expect([writersOf(cluster), copiesOn(cluster, 'b')]).toEqual([['b Attached unconfirmed'], [3]])
+  })
+
+  it("keep the source's entry until the target is in sync with it", async () => {
+    const cluster = await withReplicas(3, ATTACH, SHARE)
+    powerOff(cluster, 'b', 'ca')
+    await cluster.script('drbd b 9')
+    report(cluster, 'a')
+    expect(soleCopiesOf(cluster)).toEqual(['a Ending'])
+
+    // Each is in sync with c, but a may have written before it required b again.
+    for (const _ of [1, 2]) {
+      report(cluster, 'a', { without: 'b' })
+      report(cluster, 'b', { without: 'a' })
+      report(cluster, 'c')
+    }
+
+    expect(soleCopiesOf(cluster)).toEqual(['a Guarded'])
     cluster.settle()
-    expect(writersOf(cluster)).toEqual(['b Attached'])
+    expect(soleCopiesOf(cluster)).toEqual([])
+  })
+
+  it('leave quorum to the target alone if the source has no disk', async () => {
+    const cluster = await withReplicas(3, ...REMOTE_ACCESS, 'volume attach v --node d', SHARE)
+    expect(writersOf(cluster)).toEqual(['d Attached', 'b Attached'])
+    expect(copiesOn(cluster, 'abcd')).toEqual([5, 3, 5, 5])
   })
 })
 

@@ -5,12 +5,14 @@
 import { isClearingForRollback, sameData, type Volume } from '@keelson/shared/model'
 import {
   connectedReplicas,
+  isExcluded,
   isReplicated,
   makeRoomForTarget,
   requiredCopies,
   type StateView,
 } from '../../../state/index.ts'
 import { endDiscard } from './discard.ts'
+import { followDualPrimary } from './dual-primary.ts'
 import { withNewEpoch } from './epochs.ts'
 import { updateGrants } from './grants.ts'
 import { listSourceOfNewReplica, recordRedundancy } from './redundancy.ts'
@@ -41,6 +43,7 @@ const STEPS_ON_REPORTS: readonly Step[] = [
   (_, volume) => dropIdleClients(volume),
   endDiscard,
   separateFrozenPrimaries,
+  followDualPrimary,
   confirmWriters,
   updateGrants,
   recordRedundancy,
@@ -80,9 +83,9 @@ function withEpochAfter(state: StateView, before: Volume, after: Volume): Volume
 function configurationOf(state: StateView, volume: Volume): readonly unknown[] {
   const { copies, discardingNode, retiredNodes, soleCopies } = volume.status
   const listed = soleCopies?.map(({ node, remote }) => `${node} ${remote}`)
+  const isRefused = (node: string): boolean => isReplaced(volume, node) || isExcluded(volume, node)
   const members = connectedReplicas(volume).map(
-    ({ node, role }) =>
-      `${node} ${role} ${isReplaced(volume, node)} ${requiredCopies(state, volume, node)}`,
+    ({ node, role }) => `${node} ${role} ${isRefused(node)} ${requiredCopies(state, volume, node)}`,
   )
 
   return [members, copies, discardingNode, retiredNodes, listed]
@@ -98,6 +101,7 @@ function withoutRecordOfWrites(volume: Volume): Volume {
 
   return withStatus(volume, {
     copies: undefined,
+    dualPrimary: undefined,
     retiredNodes: undefined,
     soleCopies: undefined,
     writers: undefined,

@@ -13,6 +13,7 @@ import {
 } from '@keelson/shared/model'
 import {
   dataReplicas,
+  isDualPrimary,
   isLimitedToTwoNodes,
   MINIMUM_COPIES,
   type StateView,
@@ -28,10 +29,10 @@ export function findSoleCopy({ status }: Volume, node: string): SoleCopy | undef
   return status.soleCopies?.find((copy) => copy.node === node)
 }
 
-/** Whether the node completes no write without each of the other disks, which is so in a pair. */
+/** Whether the node completes no write without the others' disks: in a pair, or as one of two. */
 export function needsEveryDisk(volume: Volume, node: string): boolean {
   const diskCount = dataReplicas(volume).length + (volume.status.retiredNodes?.length ?? 0)
-  return diskCount === MINIMUM_COPIES && !findSoleCopy(volume, node)
+  return (diskCount === MINIMUM_COPIES || isDualPrimary(volume)) && !findSoleCopy(volume, node)
 }
 
 /** Adds an entry, or replaces that of its node. */

@@ -9,10 +9,12 @@
 import { isDiskful, type PossibleWriter, type Replica, type Volume } from '@keelson/shared/model'
 import {
   dataReplicas,
-  dualPrimaryCopies,
+  dualPrimaryDisks,
   hasLocalAccess,
   isLimitedToTwoNodes,
+  quorumLenderOf,
   type StateView,
+  usualCopies,
   writesAloneByDesign,
 } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
@@ -197,7 +199,7 @@ function mayWrite(state: StateView, volume: Volume, replica: Replica): boolean {
   )
 }
 
-/** Whether a writer is the source of a live migration, and requires a majority of disks. */
+/** Whether a writer is the source of a live migration, and requires the target's disk. */
 function acceptsSecondPrimary(state: StateView, volume: Volume, writer: PossibleWriter): boolean {
   const source = findReplica(volume, writer.node)
   if (!source || writer.stage !== 'Attached' || writer.isUnconfirmed) return false
@@ -205,8 +207,11 @@ function acceptsSecondPrimary(state: StateView, volume: Volume, writer: Possible
   if (findSoleCopy(volume, writer.node)?.stage === 'Alone') return false
 
   // DRBD applies a quorum setting only while it has the disks for it.
-  const hasDisks = inSyncWith(state, volume, source).length >= dualPrimaryCopies(volume)
-  return hasDisks && hasApplied(state, source)
+  const hasDisks = inSyncWith(state, volume, source).length >= usualCopies(volume)
+
+  // A source without a disk waits for the target only once no other node lends it quorum.
+  const bound = quorumLenderOf(volume) ? [source, ...dualPrimaryDisks(volume)] : [source]
+  return hasDisks && bound.every((replica) => hasApplied(state, replica))
 }
 
 /** Whether the node's own replica is current or, if it has no data, one that it is connected to. */

@@ -11,13 +11,13 @@ import {
 import {
   allowsRemoteAccess,
   dataReplicas,
-  dualPrimaryCopies,
   heldSource,
   isDisklessWriter,
   replicaNodes,
   replicationAddressProblem,
   replicationProfileOf,
   type StateView,
+  wantedCopies,
   writesAloneByDesign,
 } from '../../../state/index.ts'
 import type { CommandOf } from '../../common/command.ts'
@@ -271,7 +271,7 @@ export function requireDualPrimarySafe(
 
   // With fewer disks, both nodes would freeze, and neither may continue alone.
   const inSyncCount = inSyncWith(state, volume, source).length
-  const needed = dualPrimaryCopies(volume)
+  const needed = wantedCopies(volume)
   if (inSyncCount < needed && !writesAloneByDesign(state, volume)) {
     const problem = `${first.node} has ${inSyncCount} of the ${needed} replicas in sync that this needs`
     refuseVolume(volume, `cannot be shared: ${problem}`, 'wait for the resync')

@@ -1,0 +1,127 @@
+/** On DRBD 9, neither of two primaries completes a write that the other one lacks. */
+import { setTimeout as delay } from 'node:timers/promises'
+import { afterAll, beforeAll, expect, it } from 'vitest'
+import { createJournal } from './journal.ts'
+import { isolate, rejoin } from './partitions.ts'
+import { connectedTo, diskfulNodes, isRedundant } from './replicas.ts'
+import { PATIENT, type StorageCluster, startStorageCluster } from './storage-cluster.ts'
+
+let storage: StorageCluster
+beforeAll(async () => {
+  storage = await startStorageCluster('dual-primary', { poolKind: 'FILE_THIN' })
+  await storage.keelson('cluster settings set replication.heal-after=1h')
+  await storage.keelson(`class create triple --replicas 3 ${PATIENT}`)
+  await storage.keelson(`class create remote --replicas 2 --access remote ${PATIENT}`)
+})
+afterAll(() => storage?.[Symbol.asyncDispose]())
+
+/** A volume with a client that writes on `source`, which is the node without a replica, if any. */
+async function startWriter(volume: string, storageClass: string) {
+  const { cluster, keelson, lab } = storage
+  await keelson(`volume create ${volume} --size 16MiB --class ${storageClass}`)
+
+  const [target = '', third = ''] = diskfulNodes(await cluster.untilVolume(volume, isRedundant))
+  const source = lab.hosts.find(({ name }) => name !== target && name !== third)!.name
+  const journal = createJournal(volume, false)
+  await storage.takeOver(volume, source)
+  await journal.start(lab.host(source))
+
+  return {
+    journal,
+    source,
+    target,
+    third,
+    share: () => keelson(`volume attach ${volume} --node ${target} --shared 30m`),
+
+    /** Cuts the link between the primaries, after which the source must acknowledge nothing. */
+    async part() {
+      lab.cut(source, target)
+
+      await lab.host(source).waitFor(`drbdsetup status ${volume} | grep -q quorum:no`)
+
+      const count = journal.acknowledged.length
+      await delay(5_000)
+      expect(journal.acknowledged).toHaveLength(count)
+    },
+
+    /** A frozen device cannot be opened. */
+    async continueOnTarget() {
+      await lab
+        .host(target)
+        .waitFor(`! drbdsetup status ${volume} | grep -qE 'suspended:|quorum:no'`)
+      await journal.start(lab.host(target))
+    },
+
+    async finishOn(node: string) {
+      await cluster.untilVolume(volume, isRedundant)
+      await journal.stop(lab.host(node))
+      await journal.expectRecords(lab.host(node), volume, journal.acknowledged)
+      await keelson(`volume detach ${volume}`)
+      await storage.expectEqualBytes(volume)
+      await keelson(`volume delete ${volume}`)
+    },
+  }
+}
+
+it.each(['triple', 'remote'])(
+  'gives the target every write of a source that has lost only its link to it: %s',
+  async (storageClass) => {
+    const { keelson, lab } = storage
+    const volume = `handed-${storageClass}`
+    const { continueOnTarget, finishOn, journal, part, share, source, target } = await startWriter(
+      volume,
+      storageClass,
+    )
+
+    await share()
+    await part()
+
+    await keelson(`volume detach ${volume} --node ${source}`)
+    await journal.stop(lab.host(source))
+    await continueOnTarget()
+
+    lab.heal(source, target)
+    await finishOn(target)
+  },
+)
+
+it('resumes the source once a target that it cannot reach is detached', async () => {
+  const { finishOn, journal, part, share, source, target } = await startWriter('kept', 'triple')
+  await share()
+  await part()
+
+  await storage.keelson(`volume detach kept --node ${target}`)
+  await journal.progress()
+
+  storage.lab.heal(source, target)
+  await finishOn(source)
+})
+
+it.each(['before', 'during'])(
+  'hands over without a third replica that is lost %s the migration, and resyncs it afterward',
+  async (moment) => {
+    const { cluster, keelson, lab } = storage
+    const { continueOnTarget, finishOn, journal, part, share, source, target, third } =
+      await startWriter(moment, 'triple')
+
+    if (moment === 'during') await share()
+
+    isolate(lab, third)
+    await cluster.untilVolume(moment, connectedTo(third, false))
+    if (moment === 'before') await share()
+
+    await journal.progress()
+
+    // The replica that has returned must not take the place of the target.
+    rejoin(lab, third)
+    await delay(10_000)
+    await part()
+    lab.heal(source, target)
+    await journal.progress()
+
+    await journal.stop(lab.host(source))
+    await keelson(`volume detach ${moment} --node ${source}`)
+    await continueOnTarget()
+    await finishOn(target)
+  },
+)

@@ -1,0 +1,107 @@
+/** Two primaries that a client such as KubeVirt drives, without a check of their link. */
+import { describe, expect, it } from 'vitest'
+import { runScenario, type Scenario } from '../scenario.ts'
+import {
+  ATTACH,
+  completeDisks,
+  createRemoteVolume,
+  expectNoWrites,
+  expectRepaired,
+  kernelOf,
+  nodesOf,
+  postponeHealing,
+  untilWritten,
+} from './steps.ts'
+
+/** Adds a second primary without an application. */
+async function share(scenario: Scenario, source: string, target: string): Promise<void> {
+  const { mounts, run, until } = scenario
+  await run('AttachVolume', { ...ATTACH, node: target, sharedMs: 600_000 })
+  mounts.remove('v')
+  mounts.add(source, 'v')
+  await until(() => kernelOf(scenario, target)?.role === 'Primary')
+}
+
+/** The application moves to the target before the source is detached, as a guest does. */
+async function handOver(scenario: Scenario, source: string, target: string): Promise<void> {
+  const { mounts, run, wait } = scenario
+  mounts.remove('v')
+  mounts.add(target, 'v')
+  await wait(3_000)
+
+  await run('DetachVolume', { volume: 'v', node: source })
+  await untilWritten(scenario)
+  expect(completeDisks(scenario)).toContain(target)
+}
+
+async function startWriter(scenario: Scenario, node: string): Promise<void> {
+  await postponeHealing(scenario)
+  await scenario.run('AttachVolume', { ...ATTACH, node })
+  await untilWritten(scenario)
+}
+
+/** Neither primary may write while they are apart, and the target takes over afterward. */
+async function partAndHandOver(scenario: Scenario, source: string, target: string): Promise<void> {
+  const reconnect = scenario.faults.cutLink(source, target)
+  await scenario.wait(1_000)
+  await expectNoWrites(scenario, 10_000)
+
+  await handOver(scenario, source, target)
+  reconnect()
+  await expectRepaired(scenario)
+}
+
+describe('when the link between two primaries fails', () => {
+  it.each([3, 4, 5])('the target of %i replicas keeps every write', (replicas) =>
+    runScenario({ nodes: replicas }, async (scenario) => {
+      await scenario.createVolume('v', { replicas })
+      const [source = '', target = ''] = nodesOf(scenario)
+      await startWriter(scenario, source)
+      await share(scenario, source, target)
+      await partAndHandOver(scenario, source, target)
+    }),
+  )
+
+  it.each([2, 3])('a diskless source of %i replicas borrows no quorum', (replicas) =>
+    runScenario({ nodes: 4 }, async (scenario) => {
+      const nodes = await createRemoteVolume(scenario, { replicas })
+      const [source, target] = [nodes.at(-1)!, nodes[0]!]
+      await startWriter(scenario, source)
+      await share(scenario, source, target)
+      await partAndHandOver(scenario, source, target)
+    }),
+  )
+
+  it.each(['before', 'after'])(
+    'a replica that was lost %s the second attach does not stand in for the target',
+    (moment) =>
+      runScenario({}, async (scenario) => {
+        const { createVolume, faults, wait } = scenario
+        await createVolume('v', { replicas: 3 })
+        const [source = '', target = '', third = ''] = nodesOf(scenario)
+        await startWriter(scenario, source)
+        if (moment === 'after') await share(scenario, source, target)
+
+        const powerOn = faults.powerOff(third)
+        await wait(1_000)
+        expect(await untilWritten(scenario)).toBeLessThan(5_000)
+        if (moment === 'before') await share(scenario, source, target)
+
+        powerOn()
+        await wait(20_000)
+        await partAndHandOver(scenario, source, target)
+      }),
+  )
+})
+
+it('resumes the source within seconds after the target has lost power', () =>
+  runScenario({}, async (scenario) => {
+    await scenario.createVolume('v', { replicas: 3 })
+    const [source = '', target = ''] = nodesOf(scenario)
+    await startWriter(scenario, source)
+    await share(scenario, source, target)
+
+    scenario.faults.powerOff(target)
+    await scenario.wait(1_000)
+    expect(await untilWritten(scenario)).toBeLessThan(10_000)
+  }))
