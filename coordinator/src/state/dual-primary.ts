@@ -10,6 +10,16 @@ export function isDualPrimary({ status }: Volume): boolean {
   return status.dualPrimary !== undefined || (status.attachments?.length ?? 0) > 1
 }
 
+/** Whether the node is one of two primaries, and completes no write without the other one. */
+export function waitsForPartner({ status }: Volume, node: string): boolean {
+  const { dualPrimary, soleCopies = [], writers = [] } = status
+  const primaries = dualPrimary?.primaries ?? []
+  const hasGrant = soleCopies.some((copy) => copy.node === node)
+  const isWriter = (one: string): boolean => writers.some((writer) => writer.node === one)
+
+  return primaries.includes(node) && primaries.every(isWriter) && !hasGrant
+}
+
 /** Whether the peers refuse the node's replica for as long as there are two primaries. */
 export function isExcluded({ status }: Volume, node: string): boolean {
   return status.dualPrimary?.excludedNodes.includes(node) ?? false

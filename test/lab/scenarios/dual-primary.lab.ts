@@ -3,7 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { createJournal } from './journal.ts'
 import { isolate, rejoin } from './partitions.ts'
-import { connectedTo, diskfulNodes, isRedundant } from './replicas.ts'
+import { connectedTo, diskfulNodes, hasNoDifferences, isRedundant } from './replicas.ts'
 import { PATIENT, type StorageCluster, startStorageCluster } from './storage-cluster.ts'
 
 let storage: StorageCluster
@@ -53,7 +53,8 @@ async function startWriter(volume: string, storageClass: string) {
     },
 
     async finishOn(node: string) {
-      await cluster.untilVolume(volume, isRedundant)
+      // The third replica can have a failed write of the source, until its agent reconnects it.
+      await cluster.untilVolume(volume, (one) => isRedundant(one) && hasNoDifferences(one))
       await journal.stop(lab.host(node))
       await journal.expectRecords(lab.host(node), volume, journal.acknowledged)
       await keelson(`volume detach ${volume}`)

@@ -97,6 +97,8 @@ export interface VolumeStatus extends contract.VolumeStatus {
   readonly dualPrimary?: {
     /** The replicas that their peers refuse meanwhile. */
     readonly excludedNodes: readonly string[]
+    /** The source and the target, once the source is known to wait for the target's disk. */
+    readonly primaries?: readonly string[]
   }
   /** The disks that have each write, apart from sole copies; unset for two. */
   readonly copies?: number

@@ -21,7 +21,16 @@ export function followDualPrimary(state: StateView, volume: Volume): Volume {
   if (dualPrimary && absent.length === 0) return volume
 
   const excludedNodes = [...(dualPrimary?.excludedNodes ?? []), ...absent].sort()
-  return withStatus(volume, { dualPrimary: { excludedNodes } })
+  return withStatus(volume, { dualPrimary: { ...dualPrimary, excludedNodes } })
+}
+
+/** Records the two primaries when the second one is promoted. */
+export function withBothPrimaries(volume: Volume): Volume {
+  const { dualPrimary } = volume.status
+  const primaries = activeWriters(volume).map(({ node }) => node)
+  if (!dualPrimary || primaries.length !== 2) return volume
+
+  return withStatus(volume, { dualPrimary: { ...dualPrimary, primaries } })
 }
 
 /** The other replicas that one of the two nodes does not reach in sync, if enough would remain. */

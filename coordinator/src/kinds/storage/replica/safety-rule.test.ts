@@ -189,7 +189,7 @@ describe('two primaries', () => {
   it('exclude no replica for a node that has lost all of its peers', async () => {
     const cluster = await withReplicas(3, ATTACH, SHARE)
     report(cluster, 'b', { without: 'ac' })
-    expect(statusOf(cluster).dualPrimary).toEqual({ excludedNodes: [] })
+    expect(statusOf(cluster).dualPrimary?.excludedNodes).toEqual([])
   })
 
   it('let the source go on without a lost target, which then needs a proof and every disk', async () => {
@@ -219,6 +219,21 @@ describe('two primaries', () => {
     expect(soleCopiesOf(cluster)).toEqual(['a Guarded'])
     cluster.settle()
     expect(soleCopiesOf(cluster)).toEqual([])
+  })
+
+  it('outvote a lost one although a retired replica is still listed', async () => {
+    const cluster = await withReplicas(3, ATTACH, SHARE)
+    powerOff(cluster, 'c', 'ab')
+    await cluster.script('node confirm-off c')
+    expect(loseNode(cluster, 'c')).toBeUndefined()
+    for (const _ of cluster.steps()) if (!desiredOn(cluster, 'c')) break
+
+    powerOff(cluster, 'b', 'aa')
+    expect(statusOf(cluster).retiredNodes).toEqual(['c'])
+
+    expect(cluster.attempt('DetachVolume', { volume: 'v', node: 'b' })).toBeUndefined()
+    report(cluster, 'a', { without: 'b' })
+    expect(writersOf(cluster)).toEqual(['a Attached', 'b CutOff'])
   })
 
   it('leave quorum to the target alone if the source has no disk', async () => {

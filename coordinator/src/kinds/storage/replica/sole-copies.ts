@@ -13,10 +13,10 @@ import {
 } from '@keelson/shared/model'
 import {
   dataReplicas,
-  isDualPrimary,
   isLimitedToTwoNodes,
   MINIMUM_COPIES,
   type StateView,
+  waitsForPartner,
   writesAloneByDesign,
 } from '../../../state/index.ts'
 import { inSyncWith } from './current-replicas.ts'
@@ -32,7 +32,8 @@ export function findSoleCopy({ status }: Volume, node: string): SoleCopy | undef
 /** Whether the node completes no write without the others' disks: in a pair, or as one of two. */
 export function needsEveryDisk(volume: Volume, node: string): boolean {
   const diskCount = dataReplicas(volume).length + (volume.status.retiredNodes?.length ?? 0)
-  return (diskCount === MINIMUM_COPIES || isDualPrimary(volume)) && !findSoleCopy(volume, node)
+  const isPair = diskCount === MINIMUM_COPIES && !findSoleCopy(volume, node)
+  return isPair || waitsForPartner(volume, node)
 }
 
 /** Adds an entry, or replaces that of its node. */

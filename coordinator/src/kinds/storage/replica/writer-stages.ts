@@ -19,6 +19,7 @@ import {
 } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
 import { inSyncWith, isCurrent, isGivenUp } from './current-replicas.ts'
+import { withBothPrimaries } from './dual-primary.ts'
 import { hasApplied, isFresh, withNewEpoch } from './epochs.ts'
 import {
   afterConfirmation,
@@ -184,7 +185,8 @@ export function confirmWriters(state: StateView, original: Volume, now: number):
     }
 
     volume = withWriter(volume, node, { node, stage: stage === 'Waiting' ? 'Attached' : stage })
-    volume = withNewEpoch(state, afterConfirmation(state, volume, replica, now), node)
+    volume = withBothPrimaries(afterConfirmation(state, volume, replica, now))
+    volume = withNewEpoch(state, volume, node)
   }
 
   return volume

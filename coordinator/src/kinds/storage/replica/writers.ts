@@ -3,7 +3,13 @@
  * `status.writers`.
  */
 import { isDiskful, type PossibleWriter, type Replica, type Volume } from '@keelson/shared/model'
-import { dataReplicas, needsQuorum, recordedCopies, type StateView } from '../../../state/index.ts'
+import {
+  dataReplicas,
+  needsQuorum,
+  recordedCopies,
+  type StateView,
+  waitsForPartner,
+} from '../../../state/index.ts'
 import { isFresh } from './epochs.ts'
 import { findReplica, unlessEmpty, withStatus } from './status.ts'
 import { isConfirmedOff, isNodeLost } from './unreachable-node.ts'
@@ -71,7 +77,10 @@ export function lacksDisks(
 ): boolean {
   const { retiredNodes = [], soleCopies = [] } = volume.status
   const inReach = dataReplicas(volume).filter((replica) => !isOutOfReach(replica))
-  const peers = [...inReach.map((replica) => replica.node), ...retiredNodes].filter(
+
+  // A retired replica cannot stand in for the other one of two primaries.
+  const retired = waitsForPartner(volume, node) ? [] : retiredNodes
+  const peers = [...inReach.map((replica) => replica.node), ...retired].filter(
     (peer) => peer !== node,
   )
 
