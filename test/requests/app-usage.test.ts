@@ -59,3 +59,28 @@ it('meters each app through changes and its deletion, and shows a tenant only it
   expect((await usageOf(cluster, {}, 'shop')).usage).toEqual([])
   expect((await usageOf(cluster)).usage).toHaveLength(2)
 })
+
+it("sums the apps past a month's limit in one row, and loses no usage", async () => {
+  await using cluster = await startCluster({ nodeCount: 1 })
+  await cluster.call('CreateTenant', { name: 'shop', spec: { quota: {} } })
+
+  const apps = Array.from({ length: 1_004 }, (_, index) => `tenant-shop/Redis/r${index}`)
+  const reportAll = (some: string[], fields: object) =>
+    Promise.all(
+      some.map((app) =>
+        cluster.submit('ReportApp', { app, ...fields }, '', { role: 'kubernetes' }),
+      ),
+    )
+
+  // Two of the apps past the limit are deleted, and two still run.
+  const started = reportAll(apps, { uid: 'one', cpuMillis: 1_000 })
+  await cluster.wait(36)
+  const deleted = started.then(() => reportAll(apps.slice(0, -2), { uid: '' }))
+  await cluster.wait(1)
+  await deleted
+
+  const query = { fromDay: '', toDay: '9999', includesTenant: () => true }
+  const rows = appUsageRows(cluster.state, query, cluster.clock.now())
+  expect(rows).toHaveLength(1_001)
+  expect(rows.find(({ app }) => app === 'other')?.cpuHours).toBeCloseTo(0.04, 2)
+})

@@ -21,7 +21,7 @@ export interface AppRecord {
 
 /** An app's metered usage in one month, without its present period. */
 export interface MonthlyAppUsage {
-  /** "tenant-shop/Postgres/db". */
+  /** "tenant-shop/Postgres/db", or "other" for the apps past a month's limit. */
   readonly app: string
   readonly tenant: string
   readonly tenantCreatedAt: number

@@ -9,47 +9,66 @@ import type { AppRecord, MonthlyAppUsage } from './records.ts'
 
 const DAY_MS = 24 * 3_600_000
 
-/** A tenant that keeps creating apps must not fill the store. Its own usage is still counted. */
+/** A tenant that keeps creating apps must not fill the store. Its further apps share one record. */
 const MAX_APPS_PER_MONTH = 1_000
+const OTHER_APPS = 'other'
 
 /** Stores what the app has used up to now, before its amounts change or it is forgotten. */
 export function closeUsagePeriod(draft: Draft, app: AppRecord): void {
-  const months = draft.state.table('managedAppUsage')
+  const months = withOpenPeriods(draft.state, [app], draft.stamp.now, (id) =>
+    draft.get('managedAppUsage', id),
+  )
 
-  for (const [id, month] of withOpenPeriod(draft.state, app, draft.stamp.now)) {
-    const prefix = id.split('/', 2).join('/')
-    const hasRoom = months.has(id) || months.idsWithPrefix(`${prefix}/`).length < MAX_APPS_PER_MONTH
-    if (hasRoom) draft.put('managedAppUsage', id, month)
-  }
+  for (const [id, month] of months) draft.put('managedAppUsage', id, month)
 }
 
-/** The monthly records that the app's present period touches, by ID, with that period added. */
-function withOpenPeriod(
+/** The monthly records that the apps' present periods touch, by ID, with those periods added. */
+function withOpenPeriods(
   state: StateView,
-  { meta, using }: AppRecord,
+  apps: readonly AppRecord[],
   now: number,
+  findStored: (id: string) => MonthlyAppUsage | undefined,
 ): Map<string, MonthlyAppUsage> {
   const months = new Map<string, MonthlyAppUsage>()
-  const tenant = state.table('tenant').get(meta.tenant ?? '')?.meta
-  if (!using || !tenant) return months
 
-  const amounts = new Map(Object.entries(using.amounts))
-  const { kind, name } = parseAppId(meta.name)
-  const owner = { app: meta.name, tenant: tenant.name, tenantCreatedAt: tenant.createdAt }
+  for (const { meta, using } of apps) {
+    const tenant = state.table('tenant').get(meta.tenant ?? '')?.meta
+    if (!using || !tenant) continue
 
-  for (let from = using.since; from < now;) {
-    const until = Math.min(now, (Math.floor(from / DAY_MS) + 1) * DAY_MS)
-    const day = formatIsoDay(from)
+    const amounts = new Map(Object.entries(using.amounts))
+    const owner = { tenant: tenant.name, tenantCreatedAt: tenant.createdAt }
 
-    // A tenant that takes a deleted one's name must not see that one's apps.
-    const id = `${tenant.name}/${day.slice(0, 7)}/${kind}/${name}/${tenant.createdAt}`
-    const { days = {} } = months.get(id) ?? state.table('managedAppUsage').get(id) ?? {}
-    const sums = withUsageAdded(days[day], amounts, until - from)
-    months.set(id, { ...owner, days: { ...days, [day]: sums } })
-    from = until
+    for (let from = using.since; from < now;) {
+      const until = Math.min(now, (Math.floor(from / DAY_MS) + 1) * DAY_MS)
+      const day = formatIsoDay(from)
+      const { app, id } = chooseRecord(state, owner, meta.name, day)
+
+      const { days = {} } = months.get(id) ?? findStored(id) ?? {}
+      const sums = withUsageAdded(days[day], amounts, until - from)
+      months.set(id, { ...owner, app, days: { ...days, [day]: sums } })
+      from = until
+    }
   }
 
   return months
+}
+
+function chooseRecord(
+  state: StateView,
+  { tenant, tenantCreatedAt }: Pick<MonthlyAppUsage, 'tenant' | 'tenantCreatedAt'>,
+  app: string,
+  day: string,
+): { readonly app: string; readonly id: string } {
+  const stored = state.table('managedAppUsage')
+  const prefix = `${tenant}/${day.slice(0, 7)}/`
+  const { kind, name } = parseAppId(app)
+
+  // A tenant that takes a deleted one's name must not see that one's apps.
+  const id = `${prefix}${kind}/${name}/${tenantCreatedAt}`
+  const hasRoom = stored.has(id) || stored.idsWithPrefix(prefix).length < MAX_APPS_PER_MONTH
+  return hasRoom
+    ? { app, id }
+    : { app: OTHER_APPS, id: `${prefix}${OTHER_APPS}/${tenantCreatedAt}` }
 }
 
 /** A row for each app and day up to `now`, in order of tenant, day and app. */
@@ -58,12 +77,15 @@ export function appUsageRows(
   { fromDay, includesTenant, since = 0, toDay }: UsageQuery,
   now: number,
 ): TenantUsage[] {
-  const open = [...state.table('managedApp').values()]
-    .filter(({ meta }) => includesTenant(meta.tenant ?? ''))
-    .flatMap((app) => [...withOpenPeriod(state, app, now)])
+  const stored = state.table('managedAppUsage')
+  const apps = [...state.table('managedApp').values()].filter(({ meta }) =>
+    includesTenant(meta.tenant ?? ''),
+  )
+
+  const open = withOpenPeriods(state, apps, now, (id) => stored.get(id))
 
   const rows = new Map<string, { month: MonthlyAppUsage; day: string; sums: Sums }>()
-  for (const month of new Map([...state.table('managedAppUsage').entries(), ...open]).values()) {
+  for (const month of new Map([...stored.entries(), ...open]).values()) {
     if (!includesTenant(month.tenant) || month.tenantCreatedAt < since) continue
 
     for (const [day, own] of Object.entries(month.days)) {
