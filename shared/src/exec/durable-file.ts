@@ -2,7 +2,7 @@
  * Writes files atomically and durably: a crash leaves the old or the new version, never a mixture
  * or an empty file. Every record the agent or the coordinator acts upon is written this way.
  */
-import { open, rename, unlink } from 'node:fs/promises'
+import { open, rename, unlink, writeFile } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
 
 /**
@@ -13,7 +13,7 @@ import { basename, dirname, join } from 'node:path'
  */
 export async function writeFileDurably(
   path: string,
-  data: string | Uint8Array,
+  data: string | Uint8Array | AsyncIterable<Uint8Array>,
   options: { readonly mode?: number } = {},
 ): Promise<void> {
   const temporary = join(dirname(path), `.${basename(path)}.tmp`)
@@ -22,7 +22,7 @@ export async function writeFileDurably(
 
   const file = await open(temporary, 'wx', options.mode ?? 0o600)
   try {
-    await file.writeFile(data)
+    await writeFile(file, data)
     await file.chmod(options.mode ?? 0o600)
     await file.sync()
   } catch (error) {

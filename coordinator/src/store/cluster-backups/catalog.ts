@@ -7,8 +7,7 @@
  * with other file names.
  */
 
-import { createWriteStream } from 'node:fs'
-import { pipeline } from 'node:stream/promises'
+import { writeFileDurably } from '@keelson/shared/exec'
 import type { Repository, ResticSnapshot } from '@keelson/shared/restic'
 import type { AppendedFile } from '../index.ts'
 
@@ -101,12 +100,12 @@ export async function markComplete(
   await repository.store(marker, [Buffer.from(JSON.stringify(backup))], tags)
 }
 
-/** Writes a backup's file to `path`. */
+/** Writes a backup's file to `path`, which appears only when it is complete. */
 export function fetchBackupFile(
   repository: Repository,
   id: string,
   { file }: BackupFiles,
   path: string,
 ): Promise<void> {
-  return pipeline(repository.read(id, file), createWriteStream(path, { mode: 0o600 }))
+  return writeFileDurably(path, repository.read(id, file))
 }

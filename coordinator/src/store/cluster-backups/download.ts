@@ -1,6 +1,6 @@
 /** Reads cluster backups from a target, without a running cluster. */
 
-import { readFile, rename } from 'node:fs/promises'
+import { readFile } from 'node:fs/promises'
 import {
   parseRecoveryKey,
   parseS3Credentials,
@@ -95,7 +95,7 @@ export async function downloadClusterBackup(
   return { ...backup, images }
 }
 
-/** Writes a snapshot of Kubernetes' etcd to `path`, which appears only when it is complete. */
+/** Writes a snapshot of Kubernetes' etcd to `path`. */
 export async function downloadKubernetesBackup(
   options: TargetOptions,
   wanted: string,
@@ -103,10 +103,7 @@ export async function downloadKubernetesBackup(
 ): Promise<ClusterBackup> {
   const { backups, repository } = await openCatalog(options, KUBERNETES)
   const backup = findBackup(backups, wanted)
-
-  const partial = `${path}.partial`
-  await fetchBackupFile(repository, backup.id, KUBERNETES, partial)
-  await rename(partial, path)
+  await fetchBackupFile(repository, backup.id, KUBERNETES, path)
   return backup
 }
 
