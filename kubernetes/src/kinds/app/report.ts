@@ -43,17 +43,14 @@ export function createAppReporter(kind: string, world: ControllerContext): AppRe
   const volumeUidOf = (claim: Claim | undefined): string =>
     cluster.volumes.all().get(handleOf(persistentVolumeOf(claim)) ?? '')?.meta?.uid ?? ''
 
-  function describe({ order, rendered }: RenderedApp): Partial<ReportAppRequest> {
-    const { creationTimestamp = '', labels = {}, name, namespace, uid = '' } = order.metadata
+  function describe(
+    { order, rendered }: RenderedApp,
+    ownClaims: readonly Claim[],
+  ): Partial<ReportAppRequest> {
+    const { creationTimestamp = '', labels = {}, namespace, uid = '' } = order.metadata
     const { data, passwords, users } = rendered
 
     const dataClaim = claims.all().get(`${namespace}/${data.claim}`)
-    const ownClaims = [...claims.all().values()].filter(
-      ({ metadata }) =>
-        metadata.namespace === namespace &&
-        metadata.labels?.[APP_KIND] === kind &&
-        metadata.labels[APP_NAME] === name,
-    )
 
     const saved: SavedApp = {
       spec: { ...order.spec, ...data.spec },
@@ -92,13 +89,17 @@ export function createAppReporter(kind: string, world: ControllerContext): AppRe
 
       const [namespace = '', name = ''] = key.split('/')
       const app = latest.get(key)
-      const bound = [...claims.all().values()].filter(
-        ({ metadata, spec }) => metadata.namespace === namespace && spec.volumeName,
+      const nearby = [...claims.all().values()].filter(
+        (one) => one.metadata.namespace === namespace,
       )
 
-      const usage = app && (await measureApp(api, kind, app.order.metadata, bound))
+      const own = nearby.filter(
+        ({ metadata: { labels } }) => labels?.[APP_KIND] === kind && labels[APP_NAME] === name,
+      )
+
+      const usage = app && (await measureApp(api, kind, app.order.metadata, { nearby, own }))
       const id = appIdOf({ kind, name, namespace })
-      const report = { app: id, ...usage, ...(app && describe(app)) }
+      const report = { app: id, ...usage, ...(app && describe(app, own)) }
       await cluster.report(LayerServiceService.reportApp, ReportAppRequest.fromPartial(report))
 
       // The watches may not have the volume of a new claim yet.

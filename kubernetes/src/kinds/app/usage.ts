@@ -2,18 +2,20 @@
 import type { ReportAppRequest } from '@keelson/shared/api'
 import { APP_KIND, APP_NAME, quantityToInteger } from '@keelson/shared/apps'
 import { type ApiServer, type KubeObject, PODS } from '../../api-server/index.ts'
-import type { Pod } from '../persistent-volume/index.ts'
+import type { Claim, Pod } from '../persistent-volume/index.ts'
 import type { StorageClaim } from '../tenant/claims.ts'
 import { type CountedPod, sumPodUsage } from '../tenant/pods.ts'
 
 type AppUsage = Pick<ReportAppRequest, 'classStorageBytes' | 'cpuMillis' | 'memoryBytes'>
 
-/** `claims` are those of the app's namespace. */
+type AppClaim = StorageClaim & Pick<Claim, 'spec'>
+
+/** `nearby` are the claims of the app's namespace, and `own` those of them with its labels. */
 export async function measureApp(
   api: ApiServer,
   kind: string,
   { name, namespace = '' }: KubeObject['metadata'],
-  claims: readonly StorageClaim[],
+  { nearby, own }: Readonly<Record<'nearby' | 'own', readonly AppClaim[]>>,
 ): Promise<AppUsage> {
   const query = { labelSelector: `${APP_KIND}=${kind},${APP_NAME}=${name}` }
   const pods = await api.list<CountedPod & Pick<Pod, 'spec'>>(PODS, { namespace, query })
@@ -27,9 +29,9 @@ export async function measureApp(
   )
 
   const classStorageBytes: Record<string, bigint> = {}
-  for (const { metadata, spec } of claims) {
-    const isLabelled = metadata.labels?.[APP_KIND] === kind && metadata.labels[APP_NAME] === name
-    if (!isLabelled && !mounted.has(metadata.name)) continue
+  const claims = new Set([...own, ...nearby.filter(({ metadata }) => mounted.has(metadata.name))])
+  for (const { spec } of claims) {
+    if (!spec.volumeName) continue
 
     const { resources, storageClassName = '' } = spec
     const bytes = quantityToInteger(resources?.requests?.storage ?? 0)
