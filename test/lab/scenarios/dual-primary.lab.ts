@@ -121,8 +121,9 @@ it.each(['before', 'during'])(
     await journal.progress()
 
     await journal.stop(lab.host(source))
-    await keelson(`volume detach ${moment} --node ${source}`)
     await continueOnTarget()
+    await keelson(`volume detach ${moment} --node ${source}`)
+    await journal.progress()
     await finishOn(target)
   },
 )
