@@ -34,7 +34,8 @@ export function createRegistry(): Registry {
     serve(path, response) {
       if (path === '/v2/') return void response.end('{}')
 
-      const [name, section, reference = ''] = path.split('/').slice(-3)
+      // containerd names the upstream registry in a query.
+      const [name, section, reference = ''] = path.split('?')[0]!.split('/').slice(-3)
       const digest = tags.get(`${name}:${reference}`) ?? reference
       const content = blobs.get(digest)
       if (!content) return void response.writeHead(404).end()

@@ -1,7 +1,12 @@
 /** Builds a directory for `platform install --from`, with other builds of the upstream files. */
 import { mkdir } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
-import { KUBERNETES_VERSION, PAUSE_IMAGE, PINS } from '../../cli/src/servers/index.ts'
+import {
+  COREDNS_IMAGE,
+  KUBERNETES_VERSION,
+  PAUSE_IMAGE,
+  PINS,
+} from '../../cli/src/servers/index.ts'
 import { runCommand } from '../kubernetes/node/command.ts'
 import { type ImageSpec, saveImage } from '../kubernetes/node/images.ts'
 import { BUSYBOX, programImage, sidecarImages } from '../kubernetes/node/stand-ins.ts'
@@ -38,7 +43,7 @@ const PAUSE: ImageSpec = {
 }
 
 const COREDNS: ImageSpec = {
-  name: 'registry.k8s.io/coredns/coredns:v1.12.1',
+  name: COREDNS_IMAGE,
   conda: ['coredns'],
   // This older version lacks a cache option in kubeadm's Corefile.
   entrypoint: [

@@ -141,7 +141,7 @@ const INTEGRATION_TOOLS: readonly Tool[] = [
   ['mcopy', 'mtools', GUESTS],
   ['buildah', 'buildah', PODS],
   ['conntrack', 'conntrack', PODS],
-  ['containerd', 'containerd', PODS],
+  ['containerd', 'containerd', [...PODS, 'test/kubernetes/platform-sources']],
   ['crun', 'crun', PODS],
   ['curl', 'curl', PODS],
   ['ipset', 'ipset', [POD_ISOLATION]],

@@ -98,6 +98,7 @@ const DEFINITIONS: Readonly<Record<Tier, readonly Definition[]>> = {
       'test/kubernetes/layer-scope.test.ts',
       'test/kubernetes/monitoring.test.ts',
       'test/kubernetes/operators.test.ts',
+      'test/kubernetes/platform-sources.test.ts',
       'test/kubernetes/tenants.test.ts',
       'test/kubernetes/volumes.test.ts',
     ]),

@@ -9,6 +9,7 @@ export * from './plan.ts'
 export { findPodProblem } from './pod-problems.ts'
 export {
   type BundleOptions,
+  chartArguments,
   type SelectedComponent,
   selectComponents,
 } from './select-components.ts'

@@ -96,6 +96,14 @@ export function selectComponents(
   )
 }
 
+/** Helm's arguments that name a component's chart and its version. */
+export function chartArguments({ component, place }: SelectedComponent): string[] {
+  const { chart, version } = component
+  const { insecure, url } = place
+  const from = url.startsWith('oci:') ? [`${url}/${chart}`] : [chart, '--repo', url]
+  return [...from, '--version', version, ...(insecure ? ['--plain-http'] : [])]
+}
+
 /** The requested components and their dependencies, except those already present. */
 export function requiredComponentNames(
   { components }: Bundle,

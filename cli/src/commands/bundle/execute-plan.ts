@@ -4,6 +4,7 @@
  */
 import {
   type ComponentStatus,
+  chartArguments,
   deriveComponentStatuses,
   findPodProblem,
   KEELSON_COMPONENT,
@@ -46,13 +47,8 @@ export async function executeBundlePlan(
   progress.clear()
 }
 
-async function install(
-  kubectl: Kubectl,
-  { component, place, values }: SelectedComponent,
-): Promise<void> {
-  const { chart, namespace, release, version } = component
-  const { insecure, url } = place
-  const from = url.startsWith('oci:') ? [`${url}/${chart}`] : [chart, '--repo', url]
+async function install(kubectl: Kubectl, chosen: SelectedComponent): Promise<void> {
+  const { namespace, release } = chosen.component
   const file = 'values.yaml'
   const isHelm3 = (await kubectl.runOther('helm', ['version', '--short'])).startsWith('v3.')
   await kubectl.runOther(
@@ -61,18 +57,15 @@ async function install(
       'upgrade',
       '--install',
       release,
-      ...from,
-      '--version',
-      version,
+      ...chartArguments(chosen),
       '--namespace',
       namespace,
       '--values',
       file,
-      ...(insecure ? ['--plain-http'] : []),
       // Helm 4 defaults to server-side apply, which rejects the null that Flux's chart renders.
       ...(isHelm3 ? [] : ['--server-side=false']),
     ],
-    { [file]: await toYaml(values) },
+    { [file]: await toYaml(chosen.values) },
   )
 }
 

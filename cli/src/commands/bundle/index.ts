@@ -18,3 +18,4 @@ export {
   bundleOptionsFromFlags,
   readBundle,
 } from './options.ts'
+export { resolveBundle } from './prepare.ts'

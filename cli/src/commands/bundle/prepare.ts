@@ -1,5 +1,7 @@
 /** The flags and planning step shared by `bundle plan`, `apply` and `upgrade`. */
 import {
+  type Bundle,
+  type BundleOptions,
   type BundlePlan,
   mergeBundleOptions,
   planBundle,
@@ -60,7 +62,19 @@ export async function prepareBundlePlan(
   const kubectl =
     typeof kubeconfig === 'string' ? createKubectl(kubeconfig, session.terminal) : kubeconfig
 
-  const kept = await storedBundleSettings(kubectl)
+  const { bundle, options } = await resolveBundle(session, name, flags, kubectl)
+  const plan = planBundle(bundle, options, await readCluster(kubectl), flags)
+  return { plan, kubectl }
+}
+
+/** The bundle with the options of the flags, over those that the cluster has stored, if it exists. */
+export async function resolveBundle(
+  session: Session,
+  name: string | undefined,
+  flags: BundleOptionValues,
+  kubectl: Kubectl | undefined,
+): Promise<{ readonly bundle: Bundle; readonly options: BundleOptions }> {
+  const kept = kubectl && (await storedBundleSettings(kubectl))
   const wanted = name ?? kept?.data['bundle-name']
   if (!wanted) {
     throw new KeelsonError('NOT_FOUND', 'no bundle is installed on the cluster', {
@@ -76,7 +90,5 @@ export async function prepareBundlePlan(
     session.progress.warn(`ignoring unsupported settings: ${ignored.join(', ')}`)
   }
 
-  const options = mergeBundleOptions(before, now)
-  const plan = planBundle(bundle, options, await readCluster(kubectl), flags)
-  return { plan, kubectl }
+  return { bundle, options: mergeBundleOptions(before, now) }
 }

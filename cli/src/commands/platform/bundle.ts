@@ -1,6 +1,7 @@
 /** Applies the bundle `platform` through a control plane node. */
+import { type SelectedComponent, selectComponents } from '@keelson/shared/bundles'
 import { PLATFORM_API_SERVICE } from '@keelson/shared/model'
-import { kubectlThrough } from '../../kubectl/index.ts'
+import { type Kubectl, kubectlThrough } from '../../kubectl/index.ts'
 import {
   API_SERVICE,
   addressPoolObjects,
@@ -10,7 +11,7 @@ import {
   runKubernetesTool,
 } from '../../servers/index.ts'
 import type { Session } from '../../verb/index.ts'
-import { applyBundle } from '../bundle/index.ts'
+import { applyBundle, type BundleOptionValues, resolveBundle } from '../bundle/index.ts'
 
 interface BundleChanges {
   readonly enable?: readonly string[]
@@ -26,15 +27,9 @@ export async function applyPlatformBundle(
   plan: PlatformPlan,
   { dryRun = false, enable = [], values }: BundleChanges = {},
 ): Promise<void> {
-  const kubectl = kubectlThrough((...call) => runKubernetesTool(server, ...call))
-
   await applyBundle(session, 'platform', {
-    kubeconfig: kubectl,
-    enable: plan.addresses ? ['metallb', ...enable] : enable,
-    // Otherwise it comes with the components that depend on it.
-    disable: plan.podNetwork === 'cilium' ? [] : ['cilium'],
-    mirror: plan.sources.mirror,
-    set: [],
+    ...bundleOptionsOf(plan, enable),
+    kubeconfig: kubectlOn(server),
     values,
     takeOver: [],
     replace: false,
@@ -50,4 +45,36 @@ export async function applyPlatformBundle(
   if (plan.controlPlane.length > 1) {
     await applyObjects(session, server, PLATFORM_API_SERVICE.namespace, [API_SERVICE])
   }
+}
+
+/** The components that the plan would apply. `member` has the choices of earlier runs. */
+export async function platformComponents(
+  session: Session,
+  plan: PlatformPlan,
+  member: PlatformServer | undefined,
+): Promise<readonly SelectedComponent[]> {
+  const kubectl = member && kubectlOn(member)
+  const { bundle, options } = await resolveBundle(
+    session,
+    'platform',
+    bundleOptionsOf(plan),
+    kubectl,
+  )
+
+  return selectComponents(bundle, options)
+}
+
+function bundleOptionsOf(plan: PlatformPlan, enable: readonly string[] = []): BundleOptionValues {
+  return {
+    enable: plan.addresses ? ['metallb', ...enable] : enable,
+    // Otherwise it comes with the components that depend on it.
+    disable: plan.podNetwork === 'cilium' ? [] : ['cilium'],
+    mirror: plan.sources.mirror,
+    set: [],
+    values: undefined,
+  }
+}
+
+function kubectlOn(server: PlatformServer): Kubectl {
+  return kubectlThrough((...call) => runKubernetesTool(server, ...call))
 }

@@ -33,6 +33,7 @@ import type { Session } from '../../verb/index.ts'
 import { createLogins } from '../cluster/lifecycle/index.ts'
 import { applyPlatformBundle } from './bundle.ts'
 import { hasLayer, openNodes, readContext } from './cluster.ts'
+import { checkSources } from './sources.ts'
 
 type LoginValues = Parameters<typeof createLogins>[1]
 
@@ -87,7 +88,11 @@ export async function setUpPlatform(
 
   // A dry run has printed the list by now, so it also serves to collect the files for --from.
   const downloads = await fetchDownloads(session, plan.sources)
+  const { skipBundle = false } = options
+  await checkSources(session, plan, servers, { downloads, isUpgrade, skipBundle }, report)
   session.progress.clear()
+
+  refuseFailures(problems, 'the nodes cannot get some charts or images; nothing was changed')
   if (dryRun) return
 
   session.progress.plan(describePlatform(plan, servers, problems, noPaint))
@@ -106,7 +111,7 @@ export async function setUpPlatform(
     downloads,
     backup,
     async applyBundle(server) {
-      if (options.skipBundle) return
+      if (skipBundle) return
 
       session.progress.note('applying the bundle')
       await applyPlatformBundle(withoutResult(session), server, plan)

@@ -22,6 +22,8 @@ export const ADMIN_KUBECONFIG = '/etc/kubernetes/admin.conf'
 export const KUBECTL = `${PROGRAMS}/bin/kubectl --kubeconfig ${ADMIN_KUBECONFIG} --cache-dir /run/keelson-kubectl`
 /** Runs containerd's client. */
 export const CTR = `${PROGRAMS}/bin/ctr --namespace k8s.io`
+/** Has the operator's registry mirrors and their CAs. */
+export const REGISTRY_HOSTS = '/etc/containerd/certs.d'
 /** The directory of systemd units. */
 export const UNITS = '/etc/systemd/system'
 /** The drop-in with which the agent serves the CSI node plugin. */

@@ -12,6 +12,17 @@ export interface Pin {
 export const KUBERNETES_VERSION = 'v1.34.11'
 /** The sandbox image that this kubeadm expects. */
 export const PAUSE_IMAGE = 'registry.k8s.io/pause:3.10.1'
+/** The cluster DNS that it installs. */
+export const COREDNS_IMAGE = 'registry.k8s.io/coredns/coredns:v1.12.1'
+
+/** All images that kubeadm needs with an external etcd. */
+export const KUBEADM_IMAGES: readonly string[] = [
+  ...['apiserver', 'controller-manager', 'scheduler', 'proxy'].map(
+    (name) => `registry.k8s.io/kube-${name}:${KUBERNETES_VERSION}`,
+  ),
+  COREDNS_IMAGE,
+  PAUSE_IMAGE,
+]
 
 const KUBERNETES = `https://dl.k8s.io/release/${KUBERNETES_VERSION}/bin/linux/amd64`
 

@@ -13,6 +13,7 @@ import {
   JOINED_MARK,
   POD_INTERFACES,
   PROGRAMS,
+  REGISTRY_HOSTS,
   UNITS,
   WORKER_PORTS,
   WORKER_UNITS,
@@ -30,7 +31,7 @@ imports = ["/etc/containerd/conf.d/*.toml"]
 
 [plugins."io.containerd.cri.v1.images"]
 pinned_images.sandbox = "${PAUSE_IMAGE}"
-registry.config_path = "/etc/containerd/certs.d"
+registry.config_path = "${REGISTRY_HOSTS}"
 
 [plugins."io.containerd.cri.v1.runtime"]
 device_ownership_from_security_context = true
