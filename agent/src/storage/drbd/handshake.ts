@@ -9,7 +9,7 @@ import { isLinked } from '@keelson/shared/model'
 import { awaitPeers } from './configure.ts'
 import type { DrbdContext, ResourceContext } from './context.ts'
 import { disconnectPeers } from './disconnect.ts'
-import { findDisputedPeer } from './kernel/index.ts'
+import { findDisputedPeer, hasLeftoverMarks } from './kernel/index.ts'
 
 /**
  * Reconnects to the peer after a skipped initial sync, and records that this is done. On DRBD 8.4,
@@ -40,6 +40,15 @@ export async function resolveDispute(resource: ResourceContext): Promise<boolean
   await repeatHandshake(resource, peer.nodeId)
 
   // Back off, in case the resync fails and leaves the same state.
+  return false
+}
+
+/** Reconnects a peer with leftover marks. Returns false, because writes can leave new ones. */
+export async function clearLeftoverMarks(resource: ResourceContext): Promise<boolean> {
+  const kernel = resource.kernel()
+  const peer = kernel?.peers.find((one) => hasLeftoverMarks(kernel, one))
+  if (peer) await repeatHandshake(resource, peer.nodeId)
+
   return false
 }
 

@@ -370,6 +370,11 @@ describe('an online verify', () => {
     expect(
       planResourceStep(situation(HEALTHY, ordered, { kernel: kernel(HEALTHY, { peers }) })),
     ).toBe(undefined)
+
+    const beside = kernel(HEALTHY, { peers: [...peers, { ...peers[0]!, role: 'Primary' }] })
+    expect(planResourceStep(situation(HEALTHY, ordered, { kernel: beside }))?.step).toBe(
+      'clearMarks',
+    )
   })
 })
 

@@ -16,6 +16,7 @@ import {
   activePeersOf,
   canClearOutOfSyncBlocks,
   findDisputedPeer,
+  hasLeftoverMarks,
   type KernelPeer,
   type KernelResource,
   ONLY_PEER,
@@ -72,6 +73,7 @@ export type StepName =
   | 'resend'
   | 'pauseSync'
   | 'resumeSync'
+  | 'clearMarks'
   | 'verify'
 
 /** A step and its reason, worded to follow the resource's name. */
@@ -626,7 +628,11 @@ function planVerify({
     peer?.disk === 'UpToDate' && (peer.replication === 'Established' || isVerifying(peer))
   if (kernel?.device?.disk !== 'UpToDate') return undefined
 
-  // Leftover out-of-sync blocks would count as differences, so wait until they are cleared.
+  // Leftover out-of-sync blocks would count as differences, so they have to be cleared first.
+  if (kernel.peers.some((peer) => hasLeftoverMarks(kernel, peer)) && isDue('clearMarks')) {
+    return { step: 'clearMarks', text: 'has leftover out-of-sync blocks, and a verify pending' }
+  }
+
   if (activePeersOf(kernel).some((peer) => canClearOutOfSyncBlocks(kernel, peer))) return undefined
   if (!peersToVerify(config, profile, kernel).every(isReady)) return undefined
   return { step: 'verify', text: 'has an online verify pending' }

@@ -3,7 +3,7 @@ import type { PeerState } from '@keelson/shared/model'
 import { devicePathOf } from '../pools/index.ts'
 import type { DrbdContext } from './context.ts'
 import type { ResourceState } from './driver.ts'
-import type { KernelResource } from './kernel/index.ts'
+import { hasLeftoverMarks, type KernelResource } from './kernel/index.ts'
 import { findPeer } from './plan.ts'
 import { copiesOf } from './quorum-setting.ts'
 import type { ResourceRecord } from './records.ts'
@@ -91,7 +91,8 @@ function peersOf(record: ResourceRecord, kernel: KernelResource): PeerState[] {
     const peer = findPeer(kernel, nodeId)
     if (peer === undefined) return { node, ...STANDALONE_PEER }
 
-    const { connection, role, disk, replication, outOfSyncBytes } = peer
+    const { connection, role, disk, replication } = peer
+    const outOfSyncBytes = hasLeftoverMarks(kernel, peer) ? 0 : peer.outOfSyncBytes
     const state = { node, connection, role, disk, replication, outOfSyncBytes }
 
     // DRBD is done with this peer, but it may lack writes. To the coordinator, its resync goes on.

@@ -9,7 +9,7 @@ import { configureResource, takeDown } from './configure.ts'
 import { drbdadm, type ResourceContext, stepRetryKey } from './context.ts'
 import { makeMetadata } from './create-metadata.ts'
 import { failIo, renewLostConnections } from './force-demotion.ts'
-import { confirmFirstSync, isUnwritten, resolveDispute } from './handshake.ts'
+import { clearLeftoverMarks, confirmFirstSync, isUnwritten, resolveDispute } from './handshake.ts'
 import { findPeerToReconnect, quorumSettingNow } from './held-writes.ts'
 import { requireClosed, rethrowWithHolders } from './in-use.ts'
 import { requestGeneration } from './lost-generation.ts'
@@ -93,6 +93,7 @@ export const STEPS: Readonly<Record<StepName, Step>> = {
   resend: (resource) => withBackoff(resource, 'resend', () => resendSkippedWrites(resource)),
   pauseSync: (resource) => setSyncPaused(resource, 'pause'),
   resumeSync: (resource) => setSyncPaused(resource, 'resume'),
+  clearMarks: (resource) => withBackoff(resource, 'clearMarks', () => clearLeftoverMarks(resource)),
   verify: (resource) => withBackoff(resource, 'verify', () => startOnlineVerify(resource)),
 }
 

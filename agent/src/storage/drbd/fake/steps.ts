@@ -120,6 +120,7 @@ export const FAKE_STEPS: Readonly<Record<StepName, FakeStep>> = {
   resend: repeatHandshake,
   pauseSync: (resource) => setPaused(resource, 'pause'),
   resumeSync: (resource) => setPaused(resource, 'resume'),
+  clearMarks: repeatHandshake,
   verify,
 }
 

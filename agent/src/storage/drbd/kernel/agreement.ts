@@ -76,6 +76,21 @@ export function isOutOfSyncWithoutResync({
 }
 
 /**
+ * Whether the marks between two secondaries are only left over from a resync. Both get each write of
+ * the primary's disk, and a block that one of them lacks is marked toward that primary too. DRBD
+ * keeps such marks wherever the primary wrote during a resync, so a reconnect would leave new ones.
+ */
+export function hasLeftoverMarks({ peers, role }: KernelResource, peer: KernelPeer): boolean {
+  if (role !== 'Secondary' || peer.role !== 'Secondary') return false
+  if (!isOutOfSyncWithoutResync(peer) || !peer.isUnverified) return false
+
+  return peers.some(
+    (other) =>
+      other.role === 'Primary' && other.disk === 'UpToDate' && other.replication === 'Established',
+  )
+}
+
+/**
  * Whether a reconnect may clear blocks that are marked out of sync with an UpToDate peer. DRBD then
  * copies from whichever node is Primary, even if the other node has the good data. Between two
  * secondaries, it copies nothing.

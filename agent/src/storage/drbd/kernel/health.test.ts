@@ -181,6 +181,15 @@ describe('detection of stuck DRBD states', () => {
     expect(remediesAfter(lasting(state, 1))).toEqual([remedy])
   })
 
+  it('leaves marks between two secondaries while a primary with a disk would renew them', () => {
+    const peers = [
+      { ...PEER, ...written },
+      { ...writer, disk: 'UpToDate' },
+    ]
+
+    expect(remediesAfter(lasting(resource({}, { device, peers }), 60))).toEqual([])
+  })
+
   describe('an Inconsistent replica with two UpToDate peers', () => {
     const primary = { ...PEER, nodeId: 2, name: 'n3', role: 'Primary' }
     const stuck = resource(

@@ -6,6 +6,7 @@ import {
   canClearOutOfSyncBlocks,
   findAwaitedPeer,
   findIdleSyncSource,
+  hasLeftoverMarks,
   isOutOfSyncWithoutResync,
 } from './agreement.ts'
 import type { KernelPeer, KernelResource } from './state.ts'
@@ -153,7 +154,8 @@ function findPeerSymptom(
     return { resource, text, ...reconnectIfSafe, graceMs: MINUTE_MS }
   }
 
-  if (device?.disk === 'UpToDate' && isOutOfSyncWithoutResync(peer)) {
+  const hasMarks = isOutOfSyncWithoutResync(peer) && !hasLeftoverMarks(kernel, peer)
+  if (device?.disk === 'UpToDate' && hasMarks) {
     const text = `has blocks marked out of sync with ${peerName}, but no resync is running`
     if (canClearOutOfSyncBlocks(kernel, peer)) {
       return { resource, text, ...reconnectIfSafe, graceMs: MINUTE_MS, progress: outOfSyncBytes }

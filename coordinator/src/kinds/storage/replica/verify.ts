@@ -17,7 +17,7 @@ import { refuseVolume } from '../../common/refuse.ts'
 import { disconnectedReplicaPair } from './connections.ts'
 import { refuseWhileOutOfSync } from './out-of-sync.ts'
 import { requireInitialized } from './preconditions.ts'
-import { withStatus } from './status.ts'
+import { findReplica, withStatus } from './status.ts'
 import {
   putVolume,
   requireAvailable,
@@ -136,8 +136,13 @@ export function withVerifyResult(volume: Volume, node: string, report: ObservedR
   // A node echoes the operation's name as `verifiedToken` when it has finished. Count it only once.
   if (report.verifiedToken !== operation || comparedNodes.includes(node)) return volume
 
-  // The overall result is the largest difference that any node reports toward a data replica.
-  const dataNodes = dataReplicas(volume).map((replica) => replica.node)
+  // Of two replicas, the one with the lower ID clears its older marks and then starts the verify.
+  // The other can still have marks that a resync has left, which are no differences.
+  const ownId = findReplica(volume, node)?.drbdNodeId ?? 0
+  const dataNodes = dataReplicas(volume)
+    .filter(({ drbdNodeId = 0 }) => drbdNodeId > ownId)
+    .map((replica) => replica.node)
+
   const peers = report.replication?.peers.filter((peer) => dataNodes.includes(peer.node)) ?? []
   const bytesPerPeer = peers.map((peer) => peer.outOfSyncBytes)
   const outOfSyncBytes = Math.max(verification.outOfSyncBytes, ...bytesPerPeer)
