@@ -52,6 +52,5 @@ export function quorumLenderOf(volume: Volume): string | undefined {
 /** Whether the replica is a client, or that of a writer whose disk has failed. */
 function borrowsQuorum({ status }: Volume, replica: Replica): boolean {
   const isWriter = status.writers?.some(({ node }) => node === replica.node) ?? false
-  const isRemote = status.soleCopies?.some(({ node, remote }) => remote && node === replica.node)
-  return !isDiskful(replica) || (isWriter && isRemote === true)
+  return !isDiskful(replica) || (isWriter && replica.replication?.disk === 'Diskless')
 }

@@ -105,3 +105,14 @@ it('resumes the source within seconds after the target has lost power', () =>
     await scenario.wait(1_000)
     expect(await untilWritten(scenario)).toBeLessThan(10_000)
   }))
+
+it('hands over beside a replica whose agent is down', () =>
+  runScenario({}, async (scenario) => {
+    await scenario.createVolume('v', { replicas: 3 })
+    const [source = '', target = '', third = ''] = nodesOf(scenario)
+    await startWriter(scenario, source)
+
+    scenario.faults.killAgent(third)
+    await share(scenario, source, target)
+    await partAndHandOver(scenario, source, target)
+  }))

@@ -229,7 +229,13 @@ function planSetup({
   }
 
   const isDetached = config.disk !== undefined && kernel.device.disk === 'Diskless'
-  if (isDetached && !awaitsSyncSource(record, kernel) && isDue('attach')) {
+
+  // With an incomplete disk, one of two primaries could no longer borrow its quorum.
+  const borrowsQuorum =
+    config.replication.hasSecondPrimary && kernel.role === 'Primary' && kernel.device.quorum
+
+  const mustWait = borrowsQuorum || awaitsSyncSource(record, kernel)
+  if (isDetached && !mustWait && isDue('attach')) {
     return { step: 'attach', text: 'has lost its disk' }
   }
 

@@ -4,6 +4,7 @@
  */
 import type { Replica, Volume } from '@keelson/shared/model'
 import { dualPrimaryDisks, type StateView, wantedCopies } from '../../../state/index.ts'
+import { isOnline } from '../../common/lookup.ts'
 import { isConnected, seesUpToDate } from './connections.ts'
 import { isFresh } from './epochs.ts'
 import { withStatus } from './status.ts'
@@ -49,8 +50,14 @@ function absentReplicas(state: StateView, volume: Volume): readonly Replica[] {
       writers.every((other) => other === disk || reaches(disk, other)),
   )
 
+  // Before the target is promoted, each replica's agent has to apply the new number of disks.
+  const isUnheard = ({ node }: Replica): boolean =>
+    !volume.status.dualPrimary?.primaries && !isOnline(state, node)
+
   const absent = disks.filter(
-    (replica) => !isWriter(replica) && witnesses.some((one) => !seesUpToDate(one, replica.node)),
+    (replica) =>
+      !isWriter(replica) &&
+      witnesses.some((one) => isUnheard(replica) || !seesUpToDate(one, replica.node)),
   )
 
   return disks.length - absent.length >= wantedCopies(volume) ? absent : []

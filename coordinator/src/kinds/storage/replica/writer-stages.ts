@@ -12,7 +12,6 @@ import {
   dualPrimaryDisks,
   hasLocalAccess,
   isLimitedToTwoNodes,
-  quorumLenderOf,
   type StateView,
   usualCopies,
   writesAloneByDesign,
@@ -211,8 +210,8 @@ function acceptsSecondPrimary(state: StateView, volume: Volume, writer: Possible
   // DRBD applies a quorum setting only while it has the disks for it.
   const hasDisks = inSyncWith(state, volume, source).length >= usualCopies(volume)
 
-  // A source without a disk waits for the target only once no other node lends it quorum.
-  const bound = quorumLenderOf(volume) ? [source, ...dualPrimaryDisks(volume)] : [source]
+  // A source without a disk, or whose disk fails, must find no other node that lends it quorum.
+  const bound = [source, ...dualPrimaryDisks(volume)]
   return hasDisks && bound.every((replica) => hasApplied(state, replica))
 }
 
