@@ -141,6 +141,28 @@ it.each([0, 3_000])(
     }),
 )
 
+it.each(['link', 'target', 'third'])(
+  'keeps the guest running if the %s fails during the copy',
+  (what) =>
+    runScenario({}, async ({ createVm, faults, host, isWriting, run, state, until, wait }) => {
+      const source = await createVm('web', 3)
+      const [guest] = host(source).vms.guests.values()
+      await run('MoveVirtualMachine', { name: 'web', toNode: '' })
+
+      const { targetNode } = state().virtualMachines.get('web')!.status
+      const third = ['n1', 'n2', 'n3'].find((node) => node !== source && node !== targetNode)!
+      guest!.isBusy = true
+      await until(() => host(targetNode).vms.guests.size > 0, 1)
+
+      if (what === 'link') faults.cutLink(source, targetNode)
+      else faults.powerOff(what === 'target' ? targetNode : third)
+
+      await wait(60_000)
+      expect([...host(source).vms.guests.values()][0]).toBe(guest)
+      expect(isWriting('web')).toBe(true)
+    }),
+)
+
 it('does not report a VM as Ready while its migration target fails to take it over', () =>
   runScenario({}, async ({ createVm, faults, host, isWriting, run, state, until, wait }) => {
     const source = await createVm('web', 3)
