@@ -50,7 +50,7 @@ export function nodeHandlers(
 
     async deleteNode({ acceptDataLoss, dryRun, lost, name }, context) {
       const { submit } = authorizeMutation(current, context)
-      if (lost) await untilPeersHeard(current, name, context.signal)
+      if (lost && !dryRun) await untilPeersHeard(current, name, context.signal)
 
       const named = { node: name, dryRun }
       const { outcome } = await (lost

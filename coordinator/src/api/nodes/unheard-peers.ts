@@ -7,7 +7,8 @@ const POLL_MS = 100
 /**
  * Waits until each node that shares a volume with `node` has connected to this leader, or is marked
  * Offline. Until then its stored reports can be of any age, and may vouch for writes that it has
- * since forgotten in a reboot. `current` throws once the term has ended.
+ * since forgotten in a reboot. A dry run gives up nothing, and need not wait. `current` throws once
+ * the term has ended.
  */
 export async function untilPeersHeard(
   current: () => Term,

@@ -98,7 +98,9 @@ export function poolHandlers(
     async deleteStoragePool(request, context) {
       const { submit, term } = authorizeMutation(current, context)
       const before = findPool(term.pipeline.state, request.name, request.node)
-      if (request.lost) await untilPeersHeard(current, before.spec.node, context.signal)
+      if (request.lost && !request.dryRun) {
+        await untilPeersHeard(current, before.spec.node, context.signal)
+      }
 
       const { outcome, record } = await submit('DeletePool', request)
       return { storagePool: presentRecord(term, pools, record('pool', outcome.name) ?? before) }
