@@ -139,7 +139,11 @@ it.each([
 
 it('fetches each chart, and lists the images that it renders with its values', async () => {
   const component = (chart: string, address: string, values = {}) => ({
-    ...{ chart, address, values, version: '1.0.0', namespace: 'system' },
+    chart,
+    address,
+    values,
+    version: '1.0.0',
+    namespace: 'system',
   })
 
   const components = {

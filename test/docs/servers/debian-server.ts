@@ -65,6 +65,8 @@ function outputsOf({ address, bootId, coordinator, name }: DebianServer): [RegEx
     [/ls -t \S+keelson-state/, '/var/backups/keelson-state/hour-09.backup'],
     [/--json.*--dry-run/, JSON.stringify({ clusterId: 'lost', isRolledForward: true, lines: [] })],
     [/\/keelson-restore-check/, ''],
+    // Every chart and image can be fetched.
+    [/\/opt\/\.keelson-check/, ''],
     [/modinfo -k/, '6.12.0 drbd 9.3.0 9.3.0'],
     // The node needs no repair, and has no volumes.
     [/echo (needed|outdated)/, ''],

@@ -67,7 +67,7 @@ export async function prepareBundlePlan(
   return { plan, kubectl }
 }
 
-/** The bundle with the options of the flags, over those that the cluster has stored, if it exists. */
+/** The bundle, with the flags' options over those that an existing cluster has stored. */
 export async function resolveBundle(
   session: Session,
   name: string | undefined,
