@@ -1,9 +1,15 @@
-/** On DRBD 9, neither of two primaries completes a write that the other one lacks. */
+/** On DRBD 9, neither of two primaries goes on without a write of the other. */
 import { setTimeout as delay } from 'node:timers/promises'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { createJournal } from './journal.ts'
 import { isolate, rejoin } from './partitions.ts'
-import { connectedTo, diskfulNodes, hasNoDifferences, isRedundant } from './replicas.ts'
+import {
+  connectedTo,
+  diskfulNodes,
+  hasNoDifferences,
+  isRedundant,
+  writesAlone,
+} from './replicas.ts'
 import { PATIENT, type StorageCluster, startStorageCluster } from './storage-cluster.ts'
 
 let storage: StorageCluster
@@ -44,11 +50,11 @@ async function startWriter(volume: string, storageClass: string) {
       expect(journal.acknowledged).toHaveLength(count)
     },
 
-    /** A frozen device cannot be opened. */
+    /** A frozen or demoted device cannot be opened. */
     async continueOnTarget() {
       await lab
         .host(target)
-        .waitFor(`! drbdsetup status ${volume} | grep -qE 'suspended:|quorum:no'`)
+        .waitFor(`drbdsetup status ${volume} | grep -x '${volume} role:Primary'`)
       await journal.start(lab.host(target))
     },
 
@@ -64,37 +70,59 @@ async function startWriter(volume: string, storageClass: string) {
   }
 }
 
-it.each(['triple', 'remote'])(
-  'gives the target every write of a source that has lost only its link to it: %s',
-  async (storageClass) => {
-    const { keelson, lab } = storage
-    const volume = `handed-${storageClass}`
-    const { continueOnTarget, finishOn, journal, part, share, source, target } = await startWriter(
-      volume,
-      storageClass,
-    )
+it('keeps the target frozen until it has the writes of a source that went on without it', async () => {
+  const { cluster, keelson, lab } = storage
+  const { continueOnTarget, finishOn, journal, share, source, target } = await startWriter(
+    'ahead',
+    'triple',
+  )
 
-    await share()
-    await part()
+  await share()
 
-    await keelson(`volume detach ${volume} --node ${source}`)
-    await journal.stop(lab.host(source))
-    await continueOnTarget()
+  lab.cut(source, target)
+  await cluster.untilVolume('ahead', writesAlone(source))
+  await journal.progress()
+  await journal.stop(lab.host(source))
 
-    lab.heal(source, target)
-    await finishOn(target)
-  },
-)
+  // The third replica has those writes and is connected, but must not give the target quorum.
+  await keelson(`volume detach ahead --node ${source}`)
+  await delay(10_000)
+  expect(await lab.host(target).ok('drbdsetup status ahead')).toContain('quorum:no')
 
-it('resumes the source once a target that it cannot reach is detached', async () => {
-  const { finishOn, journal, part, share, source, target } = await startWriter('kept', 'triple')
+  lab.heal(source, target)
+  await cluster.untilVolume('ahead', isRedundant)
+  await continueOnTarget()
+  await finishOn(target)
+})
+
+it('lets a diskless source write nothing without its link to the target', async () => {
+  const { continueOnTarget, finishOn, journal, part, share, source, target } = await startWriter(
+    'client',
+    'remote',
+  )
+
   await share()
   await part()
 
-  await storage.keelson(`volume detach kept --node ${target}`)
-  await journal.progress()
+  await storage.keelson(`volume detach client --node ${source}`)
+  await journal.stop(storage.lab.host(source))
+  await continueOnTarget()
 
   storage.lab.heal(source, target)
+  await finishOn(target)
+})
+
+it('ends the grant of the source once the target that it lost is detached and in sync', async () => {
+  const { cluster, keelson, lab } = storage
+  const { finishOn, journal, share, source, target } = await startWriter('kept', 'triple')
+  await share()
+
+  lab.cut(source, target)
+  await cluster.untilVolume('kept', writesAlone(source))
+  await keelson(`volume detach kept --node ${target}`)
+  await journal.progress()
+
+  lab.heal(source, target)
   await finishOn(source)
 })
 

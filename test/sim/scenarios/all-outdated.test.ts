@@ -11,7 +11,6 @@ import {
   migrateVm,
   nodesOf,
   postponeHealing,
-  statusOf,
   untilWritten,
 } from './steps.ts'
 
@@ -86,7 +85,7 @@ it('keeps the newer writes if a restored backup no longer refuses the replaced p
     await untilWritten(scenario)
   }))
 
-it('restarts a diskless VM whose replicas were outdated by the target of its cancelled migration', () =>
+it('keeps the replicas of a diskless VM usable beside the isolated target of its cancelled migration', () =>
   runScenario({}, async (scenario) => {
     const { faults, guestsOf, host, isWriting, run, state, until, wait, world } = scenario
     const device = (node: string) => host(node).replicated.list()[0]
@@ -97,7 +96,7 @@ it('restarts a diskless VM whose replicas were outdated by the target of its can
     await until(() => world.history().at(-1)?.includes(`on ${diskless} is paused`), 1)
     await wait(100)
 
-    // The target stays Primary while it misses writes, because its agent is down.
+    // The target stays Primary because its agent is down, so the guest has to wait for it.
     const startAgent = faults.killAgent(target)
     const reachGuest = faults.cutReplication(target)
     const reachOther = faults.cutLink(target, other)
@@ -105,13 +104,12 @@ it('restarts a diskless VM whose replicas were outdated by the target of its can
     await wait(3_000)
 
     reachGuest()
-    await until(() => device(other)?.disk === 'Outdated')
+    await wait(100)
     reachOther()
     await wait(2_000)
-    expect([device(target)?.disk, device(other)?.disk]).toEqual(['Outdated', 'Outdated'])
+    expect([device(target)?.disk, device(other)?.disk]).toEqual(['UpToDate', 'UpToDate'])
 
     startAgent()
-    await until(() => JSON.stringify(statusOf(scenario, 'web-root')).includes('AllOutdated'), 10)
     await until(() => state().volumes.get('web-root')!.status.phase === 'Ready' && isWriting('web'))
     expect(guestsOf('web')).toHaveLength(1)
   }))

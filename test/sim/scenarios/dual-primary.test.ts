@@ -58,7 +58,20 @@ describe('when the link between two primaries fails', () => {
       const [source = '', target = ''] = nodesOf(scenario)
       await startWriter(scenario, source)
       await share(scenario, source, target)
-      await partAndHandOver(scenario, source, target)
+
+      const reconnect = scenario.faults.cutLink(source, target)
+      expect(await untilWritten(scenario)).toBeLessThan(5_000)
+
+      // The target reaches the other replicas, which have not told it of the source's writes.
+      scenario.mounts.remove('v')
+      scenario.mounts.add(target, 'v')
+      await scenario.run('DetachVolume', { volume: 'v', node: source })
+      await expectNoWrites(scenario, 20_000)
+
+      reconnect()
+      await untilWritten(scenario)
+      expect(completeDisks(scenario)).toContain(target)
+      await expectRepaired(scenario)
     }),
   )
 
@@ -103,7 +116,7 @@ it('resumes the source within seconds after the target has lost power', () =>
 
     scenario.faults.powerOff(target)
     await scenario.wait(1_000)
-    expect(await untilWritten(scenario)).toBeLessThan(10_000)
+    expect(await untilWritten(scenario)).toBeLessThan(5_000)
   }))
 
 it('hands over beside a replica whose agent is down', () =>

@@ -28,7 +28,7 @@ it('resumes the source of a migration that has ended while its peers rebooted', 
     await scenario.wait(3_000)
     await scenario.run('DetachVolume', { volume: 'v', node: target })
     await scenario.wait(3_000)
-    expect(statusOf(scenario).writers).toMatchObject([{ node: source, isUnconfirmed: true }])
+    expect(statusOf(scenario).writers).toEqual([{ node: source, stage: 'Attached' }])
 
     reconnect()
 

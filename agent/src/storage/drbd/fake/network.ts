@@ -19,7 +19,13 @@ import {
   type Member,
   type ReplicaGroup,
 } from './replica-group.ts'
-import { nodePairKey, removeMember, settleReplicaGroup, settleWrites } from './settle.ts'
+import {
+  forceSecondary,
+  nodePairKey,
+  removeMember,
+  settleReplicaGroup,
+  settleWrites,
+} from './settle.ts'
 import { write } from './writes.ts'
 
 /** Settings of a network. */
@@ -87,6 +93,8 @@ export interface FakeReplicationNode {
   list(): readonly ResourceState[]
   /** Simulates a process that opens or closes the device. */
   setOpen(uid: string, open: boolean): void
+  /** Does what DRBD does to a frozen primary that meets newer data. */
+  demoteByForce(uid: string): void
   /** The device of the resource with this name, if the resource is up. */
   findDevice(name: string): FakeDrbdDevice | undefined
 }
@@ -214,6 +222,11 @@ function createNode(fabric: Fabric, kernel: FakeKernel): FakeReplicationNode {
       member.open = open
       // The I/O errors after a forced demotion last only until the device is closed.
       member.failsIo &&= open
+    },
+    demoteByForce(uid) {
+      const group = getReplicaGroup(fabric, uid)
+      forceSecondary(group, primaryOf(uid))
+      settleReplicaGroup(fabric, group)
     },
     findDevice(name) {
       for (const group of fabric.groups.values()) {

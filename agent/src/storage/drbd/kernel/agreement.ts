@@ -76,8 +76,8 @@ export function isOutOfSyncWithoutResync({
 }
 
 /**
- * Whether the marks between two secondaries are only left over from a resync. Both get each write of
- * the primary's disk, and a block that one of them lacks is marked toward that primary too. DRBD
+ * Whether the marks between two secondaries are only left over from a resync. Both get each write
+ * of the primary, and a block that one of them lacks is marked toward that primary too. DRBD
  * keeps such marks wherever the primary wrote during a resync, so a reconnect would leave new ones.
  */
 export function hasLeftoverMarks({ peers, role }: KernelResource, peer: KernelPeer): boolean {

@@ -128,7 +128,7 @@ function mayWriteAlone(
   const stage = findSoleCopy(volume, writer.node)?.stage
   if (!isReporting(state, replica)) return stage === 'Alone'
 
-  if (!mayLeaveSecondPrimary(state, volume, writer.node)) return false
+  if (!mayLeaveSecondPrimary(state, volume, replica)) return false
 
   // DRBD 9 can demote a frozen primary by force, whereas 8.4 has to finish its writes.
   const needsToWrite = writer.stage === 'Attached' || isLimitedToTwoNodes(state, volume)
@@ -156,15 +156,23 @@ function mayWriteAlone(
 
 /**
  * Of two primaries, either may have the guest, and the other would miss its writes. Only the source
- * may go on, and only without its target's node: that target cannot write by itself.
+ * may go on, and only beside a target that cannot write by itself. It does so if that node is lost,
+ * or if it has lost only the target and still has the disks that a single writer needs.
  */
-function mayLeaveSecondPrimary(state: StateView, volume: Volume, node: string): boolean {
-  const second = activeWriters(volume).find((writer) => writer.node !== node)?.node
+function mayLeaveSecondPrimary(state: StateView, volume: Volume, writer: Replica): boolean {
+  const { node } = writer
+  const second = activeWriters(volume).find((other) => other.node !== node)?.node
   if (second === undefined) return true
 
   const isSource = volume.status.attachments?.[0]?.node === node
-  const hasLeft = isNodeLost(state, volume, second) || findSoleCopy(volume, node)?.stage === 'Alone'
-  return isSource && needsEveryDisk(volume, second) && hasLeft
+  if (!isSource || !needsEveryDisk(volume, second)) return false
+
+  if (isNodeLost(state, volume, second) || findSoleCopy(volume, node)?.stage === 'Alone') {
+    return true
+  }
+
+  const hasDisks = inSyncWith(state, volume, writer).length >= wantedCopies(volume)
+  return hasDisks && !isConnected(writer, second)
 }
 
 /** A resync under a diskless writer is repeated if it has skipped writes. */

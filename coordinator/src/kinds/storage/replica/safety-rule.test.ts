@@ -162,14 +162,23 @@ describe('two primaries', () => {
     const cluster = await withReplicas(count, ATTACH, SHARE)
     expect(copiesOn(cluster, 'ab')).toEqual([count, count])
 
-    report(cluster, 'a', { without: 'b' })
     report(cluster, 'b', { without: 'a' })
-    await cluster.script('volume detach v --node a')
+    await cluster.script('volume detach v --node b')
     expect([soleCopiesOf(cluster), copiesOn(cluster, 'ab')]).toEqual([[], [count, count]])
 
-    report(cluster, 'a', { without: 'b' })
-    expect(writersOf(cluster)).toEqual(['b Attached'])
+    report(cluster, 'b', { without: 'a' })
+    expect(writersOf(cluster)).toEqual(['a Attached'])
     expect(statusOf(cluster).dualPrimary).toBeUndefined()
+  })
+
+  it.each([
+    [2, []],
+    [3, ['a Alone']],
+  ])('of %i replicas that lose only their link have the sole copies %j', async (count, listed) => {
+    const cluster = await withReplicas(count, ATTACH, SHARE)
+    report(cluster, 'b', { without: 'a' })
+    report(cluster, 'a', { without: 'b' })
+    expect([soleCopiesOf(cluster), copiesOn(cluster, 'b')]).toEqual([listed, [count]])
   })
 
   it('do without a lost replica, and refuse it until one of them has stepped down', async () => {
@@ -216,7 +225,7 @@ describe('two primaries', () => {
       report(cluster, 'c')
     }
 
-    expect(soleCopiesOf(cluster)).toEqual(['a Guarded'])
+    expect(soleCopiesOf(cluster)).toEqual(['a Alone'])
     cluster.settle()
     expect(soleCopiesOf(cluster)).toEqual([])
   })

@@ -7,10 +7,10 @@
 import type { Replica, VirtualMachine, Volume } from '@keelson/shared/model'
 import { findConflict } from '../../../operations/index.ts'
 import { sharesVolume } from '../../../placement/index.ts'
-import { hasLocalAccess, type StateView } from '../../../state/index.ts'
+import { hasLocalAccess, type StateView, wantedCopies } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
 import { isQuorate } from '../../storage/replica/connections.ts'
-import { replicasWithAllWrites } from '../../storage/replica/current-replicas.ts'
+import { inSyncWith, replicasWithAllWrites } from '../../storage/replica/current-replicas.ts'
 import { whyNoneCurrent } from '../../storage/replica/proof.ts'
 import { findSoleCopy } from '../../storage/replica/sole-copies.ts'
 import { whyNotWritable } from '../../storage/replica/write-waits.ts'
@@ -87,7 +87,11 @@ function hasBetterReplica(state: StateView, volume: Volume, node: string): boole
   const current = replicasWithAllWrites(state, volume)
   const isOwnCurrent = current.some((replica) => replica.node === node)
 
-  return current.some((other) => other.node !== node && (!isOwnCurrent || isQuorate(state, other)))
+  // During a migration, a replica lacks quorum without the primaries' disks, which a restart ends.
+  const wouldHaveQuorum = (other: Replica): boolean =>
+    isQuorate(state, other) || inSyncWith(state, volume, other).length >= wantedCopies(volume)
+
+  return current.some((other) => other.node !== node && (!isOwnCurrent || wouldHaveQuorum(other)))
 }
 
 /** The nodes on which the VM could not write either. */
