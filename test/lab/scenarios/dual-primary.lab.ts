@@ -70,60 +70,64 @@ async function startWriter(volume: string, storageClass: string) {
   }
 }
 
-it('keeps the target frozen until it has the writes of a source that went on without it', async () => {
+it.each(['triple', 'remote'])(
+  'gives the target every write of a source that has lost only its link to it: %s',
+  async (storageClass) => {
+    const { keelson, lab } = storage
+    const volume = `handed-${storageClass}`
+    const { continueOnTarget, finishOn, journal, part, share, source, target } = await startWriter(
+      volume,
+      storageClass,
+    )
+
+    await share()
+    await part()
+
+    await keelson(`volume detach ${volume} --node ${source}`)
+    await journal.stop(lab.host(source))
+    await continueOnTarget()
+
+    lab.heal(source, target)
+    await finishOn(target)
+  },
+)
+
+it('resumes the source once a target that it cannot reach is detached', async () => {
+  const { finishOn, journal, part, share, source, target } = await startWriter('kept', 'triple')
+  await share()
+  await part()
+
+  await storage.keelson(`volume detach kept --node ${target}`)
+  await journal.progress()
+
+  storage.lab.heal(source, target)
+  await finishOn(source)
+})
+
+it('keeps an isolated target from writing until it has the writes of the source', async () => {
   const { cluster, keelson, lab } = storage
-  const { continueOnTarget, finishOn, journal, share, source, target } = await startWriter(
+  const { continueOnTarget, finishOn, journal, share, source, target, third } = await startWriter(
     'ahead',
     'triple',
   )
 
   await share()
 
-  lab.cut(source, target)
+  isolate(lab, target)
   await cluster.untilVolume('ahead', writesAlone(source))
   await journal.progress()
   await journal.stop(lab.host(source))
-
-  // The third replica has those writes and is connected, but must not give the target quorum.
   await keelson(`volume detach ahead --node ${source}`)
+
+  // The third replica has those writes, and must not take the target's generation for newer.
+  lab.heal(third, target)
   await delay(10_000)
-  expect(await lab.host(target).ok('drbdsetup status ahead')).toContain('quorum:no')
+  expect(await lab.host(third).ok('drbdsetup status ahead')).toMatch(/^ +disk:UpToDate/m)
 
   lab.heal(source, target)
   await cluster.untilVolume('ahead', isRedundant)
   await continueOnTarget()
   await finishOn(target)
-})
-
-it('lets a diskless source write nothing without its link to the target', async () => {
-  const { continueOnTarget, finishOn, journal, part, share, source, target } = await startWriter(
-    'client',
-    'remote',
-  )
-
-  await share()
-  await part()
-
-  await storage.keelson(`volume detach client --node ${source}`)
-  await journal.stop(storage.lab.host(source))
-  await continueOnTarget()
-
-  storage.lab.heal(source, target)
-  await finishOn(target)
-})
-
-it('ends the grant of the source once the target that it lost is detached and in sync', async () => {
-  const { cluster, keelson, lab } = storage
-  const { finishOn, journal, share, source, target } = await startWriter('kept', 'triple')
-  await share()
-
-  lab.cut(source, target)
-  await cluster.untilVolume('kept', writesAlone(source))
-  await keelson(`volume detach kept --node ${target}`)
-  await journal.progress()
-
-  lab.heal(source, target)
-  await finishOn(source)
 })
 
 it.each(['before', 'during'])(

@@ -58,20 +58,7 @@ describe('when the link between two primaries fails', () => {
       const [source = '', target = ''] = nodesOf(scenario)
       await startWriter(scenario, source)
       await share(scenario, source, target)
-
-      const reconnect = scenario.faults.cutLink(source, target)
-      expect(await untilWritten(scenario)).toBeLessThan(5_000)
-
-      // The target reaches the other replicas, which have not told it of the source's writes.
-      scenario.mounts.remove('v')
-      scenario.mounts.add(target, 'v')
-      await scenario.run('DetachVolume', { volume: 'v', node: source })
-      await expectNoWrites(scenario, 20_000)
-
-      reconnect()
-      await untilWritten(scenario)
-      expect(completeDisks(scenario)).toContain(target)
-      await expectRepaired(scenario)
+      await partAndHandOver(scenario, source, target)
     }),
   )
 

@@ -34,7 +34,7 @@ import {
   withSoleCopy,
 } from './sole-copies.ts'
 import { findReplica } from './status.ts'
-import { isNodeLost } from './unreachable-node.ts'
+import { connectedPeerOf } from './unreachable-node.ts'
 import { activeWriters } from './writers.ts'
 
 /** How long a writer waits for peers that are online. A VM restarts beside them sooner. */
@@ -156,8 +156,8 @@ function mayWriteAlone(
 
 /**
  * Of two primaries, either may have the guest, and the other would miss its writes. Only the source
- * may go on, and only beside a target that cannot write by itself. It does so if that node is lost,
- * or if it has lost only the target and still has the disks that a single writer needs.
+ * may go on, and only beside a target that cannot write by itself and is connected to no replica.
+ * A source that lacks the disks of a single writer also waits until that node is offline.
  */
 function mayLeaveSecondPrimary(state: StateView, volume: Volume, writer: Replica): boolean {
   const { node } = writer
@@ -167,12 +167,13 @@ function mayLeaveSecondPrimary(state: StateView, volume: Volume, writer: Replica
   const isSource = volume.status.attachments?.[0]?.node === node
   if (!isSource || !needsEveryDisk(volume, second)) return false
 
-  if (isNodeLost(state, volume, second) || findSoleCopy(volume, node)?.stage === 'Alone') {
-    return true
-  }
+  if (findSoleCopy(volume, node)?.stage === 'Alone') return true
+
+  // A replica adopts the data generation of any primary, so it would return to the target's.
+  if (connectedPeerOf(state, volume, second) !== undefined) return false
 
   const hasDisks = inSyncWith(state, volume, writer).length >= wantedCopies(volume)
-  return hasDisks && !isConnected(writer, second)
+  return hasDisks || !isOnline(state, second)
 }
 
 /** A resync under a diskless writer is repeated if it has skipped writes. */

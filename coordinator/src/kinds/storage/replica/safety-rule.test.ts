@@ -174,12 +174,19 @@ describe('two primaries', () => {
   it.each([
     [2, []],
     [3, ['a Alone']],
-  ])('of %i replicas that lose only their link have the sole copies %j', async (count, listed) => {
-    const cluster = await withReplicas(count, ATTACH, SHARE)
-    report(cluster, 'b', { without: 'a' })
-    report(cluster, 'a', { without: 'b' })
-    expect([soleCopiesOf(cluster), copiesOn(cluster, 'b')]).toEqual([listed, [count]])
-  })
+  ])(
+    'of %i replicas have the sole copies %j once none reaches the target',
+    async (count, listed) => {
+      const cluster = await withReplicas(count, ATTACH, SHARE)
+      report(cluster, 'b', { without: 'a' })
+      report(cluster, 'a', { without: 'b' })
+      expect(soleCopiesOf(cluster)).toEqual([])
+
+      if (count === 3) report(cluster, 'c', { without: 'b' })
+
+      expect([soleCopiesOf(cluster), copiesOn(cluster, 'b')]).toEqual([listed, [count]])
+    },
+  )
 
   it('do without a lost replica, and refuse it until one of them has stepped down', async () => {
     const cluster = await withReplicas(3, ATTACH, SHARE)
