@@ -3,13 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { createJournal } from './journal.ts'
 import { isolate, rejoin } from './partitions.ts'
-import {
-  connectedTo,
-  diskfulNodes,
-  hasNoDifferences,
-  isRedundant,
-  writesAlone,
-} from './replicas.ts'
+import { connectedTo, diskfulNodes, isRedundant, writesAlone } from './replicas.ts'
 import { PATIENT, type StorageCluster, startStorageCluster } from './storage-cluster.ts'
 
 let storage: StorageCluster
@@ -59,8 +53,14 @@ async function startWriter(volume: string, storageClass: string) {
     },
 
     async finishOn(node: string) {
+      const replicas = diskfulNodes(await cluster.untilVolume(volume, isRedundant))
+
       // The third replica can have a failed write of the source, until its agent reconnects it.
-      await cluster.untilVolume(volume, (one) => isRedundant(one) && hasNoDifferences(one))
+      const hasMarks = `drbdsetup status ${volume} --statistics | grep -q 'out-of-sync:[1-9]'`
+      await delay(2_000)
+      for (const name of replicas) await lab.host(name).waitFor(`! ${hasMarks}`)
+
+      await cluster.untilVolume(volume, isRedundant)
       await journal.stop(lab.host(node))
       await journal.expectRecords(lab.host(node), volume, journal.acknowledged)
       await keelson(`volume detach ${volume}`)
