@@ -79,6 +79,13 @@ it('generates a separate rule for each kind of peer, as Cilium requires', () => 
   expect(toDns.toPorts[0].rules).toEqual({ dns: [{ matchPattern: '*' }] })
 })
 
+it('writes a subnet without host bits, as Kubernetes requires', () => {
+  const [policy] = plain({ ingress: [{ fromCIDR: ['10.9.0.5/16', 'FD00::1/64'] }] })
+  expect(policy.spec.ingress).toEqual([
+    { from: [{ ipBlock: { cidr: '10.9.0.0/16' } }, { ipBlock: { cidr: 'fd00::/64' } }] },
+  ])
+})
+
 it('translates a security group into standard NetworkPolicies', () => {
   const [policy, own] = plain({
     attachments: [{ kind: 'Postgres', name: 'db' }],

@@ -1,4 +1,5 @@
 /** Normalizes SecurityGroup rules, for both Cilium and standard network policies. */
+import { cidrsOf, parseSubnetOf } from '@keelson/shared/ip'
 import { sameData } from '@keelson/shared/model'
 import { APPS_GROUP } from '../apps-group/index.ts'
 import type { Direction } from '../tenant/index.ts'
@@ -111,10 +112,11 @@ function allowed(
   }
 }
 
-/** A single address is a network, too. */
+/** A single address is a network, too. Kubernetes 1.36 refuses a CIDR that has host bits. */
 export function asNetwork(address: string): string {
-  if (address.includes('/')) return address
-  return `${address}/${address.includes(':') ? 128 : 32}`
+  const cidr = address.includes('/') ? address : `${address}/${address.includes(':') ? 128 : 32}`
+  const subnet = parseSubnetOf(cidr)
+  return subnet ? cidrsOf(subnet)[0]! : cidr
 }
 
 function portsOf(rules: readonly PortRule[]): AllowedTraffic['ports'] {
