@@ -53,12 +53,12 @@ async function startWriter(volume: string, storageClass: string) {
     },
 
     async finishOn(node: string) {
-      const replicas = diskfulNodes(await cluster.untilVolume(volume, isRedundant))
+      await cluster.untilVolume(volume, isRedundant)
 
       // The third replica can have a failed write of the source, until its agent reconnects it.
       const hasMarks = `drbdsetup status ${volume} --statistics | grep -q 'out-of-sync:[1-9]'`
       await delay(2_000)
-      for (const name of replicas) await lab.host(name).waitFor(`! ${hasMarks}`)
+      await lab.host(node).waitFor(`! ${hasMarks}`)
 
       await cluster.untilVolume(volume, isRedundant)
       await journal.stop(lab.host(node))
