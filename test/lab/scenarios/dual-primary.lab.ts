@@ -113,6 +113,8 @@ it('keeps an isolated target from writing until it has the writes of the source'
 
   await share()
 
+  // A target that reports the loss of the third replica first would have that one excluded.
+  await lab.host(target).setControlLink(false)
   isolate(lab, target)
   await cluster.untilVolume('ahead', writesAlone(source))
   await journal.progress()
@@ -120,6 +122,7 @@ it('keeps an isolated target from writing until it has the writes of the source'
   await keelson(`volume detach ahead --node ${source}`)
 
   // The third replica has those writes, and must not take the target's generation for newer.
+  await lab.host(target).setControlLink(true)
   lab.heal(third, target)
   await delay(10_000)
   expect(await lab.host(third).ok('drbdsetup status ahead')).toMatch(/^ +disk:UpToDate/m)
