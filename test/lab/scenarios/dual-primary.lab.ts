@@ -56,9 +56,11 @@ async function startWriter(volume: string, storageClass: string) {
       await cluster.untilVolume(volume, isRedundant)
 
       // The third replica can have a failed write of the source, until its agent reconnects it.
-      const hasMarks = `drbdsetup status ${volume} --statistics | grep -q 'out-of-sync:[1-9]'`
-      await delay(2_000)
-      await lab.host(node).waitFor(`! ${hasMarks}`)
+      // Only that replica has marks for it, and its report of them can be late.
+      const marks = `'conn-name:${node} .* out-of-sync:[1-9]'`
+      await lab
+        .host(third)
+        .waitFor(`! drbdsetup events2 --now --statistics ${volume} | grep ${marks}`)
 
       await cluster.untilVolume(volume, isRedundant)
       await journal.stop(lab.host(node))
