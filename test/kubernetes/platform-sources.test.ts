@@ -15,8 +15,6 @@ import {
   checkCharts,
   checkImages,
   createReport,
-  KUBEADM_IMAGES,
-  KUBERNETES_VERSION,
   readArtifact,
 } from '../../cli/src/servers/index.ts'
 import { temporaryDirectory } from '../programs/index.ts'
@@ -186,12 +184,4 @@ it('finds the images in the archives of OCI and of Docker', async () => {
   const names = await archivedImages(archives, AbortSignal.timeout(60_000))
   const wanted = ['registry.k8s.io/pause:3.10.1', 'docker.io/team/c:v2', 'docker.io/team/c:v3']
   expect(wanted.map((name) => names.has(name))).toEqual([true, true, false])
-})
-
-it('knows the images that kubeadm pulls', async () => {
-  const args = ['config', 'images', 'list', '--kubernetes-version', KUBERNETES_VERSION]
-  const listed = execFileSync(await kubernetesProgram('kubeadm'), args, { encoding: 'utf8' })
-  expect(listed.split('\n').filter((line) => line && !line.includes('/etcd:'))).toEqual(
-    KUBEADM_IMAGES,
-  )
 })

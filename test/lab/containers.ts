@@ -13,7 +13,6 @@ import { stringify } from 'yaml'
 import { installTools } from '../suites/packages.ts'
 
 const ROOT = resolve(import.meta.dirname, '../..')
-const SUBNET = '192.0.2'
 /** All servers share this machine's CPUs, and its stalls must not start elections. */
 const BUSY_MACHINE =
   'ETCD_HEARTBEAT_INTERVAL=400 ETCD_ELECTION_TIMEOUT=4000 KEELSON_LEASE_SECONDS=8'
@@ -51,7 +50,7 @@ export interface CommandResult {
 export interface Containers {
   /** The workstation's home and working directory. */
   readonly directory: string
-  /** The workstation's network namespace, in which it has the address 192.0.2.1. */
+  /** The workstation's network namespace, in which it has the subnet's first address. */
   readonly namespace: string
   server(name: string): Container
   /** Runs the CLI, and kills it once its stderr matches `killAt`. */
@@ -63,8 +62,10 @@ export interface Containers {
 
 /** Which servers to start. */
 export interface ContainerOptions {
-  /** Their addresses are 192.0.2.11 and up. */
+  /** Their addresses end in 11 and up. */
   readonly names: readonly string[]
+  /** The first three octets of their addresses; the default is 192.0.2. */
+  readonly subnet?: string | undefined
   /** A root directory, which is not changed. By default, Debian LAB_SUITE. */
   readonly image?: string
   /** Adds QEMU and a masked libvirtd to the default image. */
@@ -78,6 +79,7 @@ export interface ContainerOptions {
 interface Site {
   readonly directory: string
   readonly namespace: string
+  readonly subnet: string
   readonly image: string
   readonly kubelet: boolean
 }
@@ -101,18 +103,19 @@ export async function startContainers(options: ContainerOptions): Promise<Contai
 
   const directory = await mkdtemp('/var/tmp/keelson-')
   const namespace = basename(directory)
-  const site: Site = { directory, namespace, image, kubelet: options.kubelet ?? false }
+  const { kubelet = false, subnet = '192.0.2' } = options
+  const site: Site = { directory, namespace, subnet, image, kubelet }
   const key = await shell(`cd ${directory}
     mkdir -p .ssh .config/keelson
     for key in .ssh/id_ed25519 host-key; do ssh-keygen -q -t ed25519 -N '' -f $key; done
     ip netns add ${namespace}
     ip -n ${namespace} link add lan address 02:00:00:00:00:01 up type bridge
     ip -n ${namespace} link set lo up
-    ip -n ${namespace} address add ${SUBNET}.1/24 dev lan
+    ip -n ${namespace} address add ${subnet}.1/24 dev lan
     ssh-keygen -lf host-key.pub | cut -d' ' -f2`)
 
   const servers = options.names.map((name, index) =>
-    createContainer(site, name, `${SUBNET}.${11 + index}`),
+    createContainer(site, name, `${subnet}.${11 + index}`),
   )
 
   const hosts = servers.map(({ url }) => ({ ssh: url, key, node: '' }))
@@ -263,7 +266,7 @@ function createContainer(
       ip -n ${namespace} link set lo up
       ip -n ${namespace} link set eth0 address 02:00:00:00:00:${address.split('.')[3]} up
       ip -n ${namespace} address add ${address}/24 dev eth0
-      ip -n ${namespace} route add default via ${SUBNET}.1`)
+      ip -n ${namespace} route add default via ${site.subnet}.1`)
     await boot()
   }
 

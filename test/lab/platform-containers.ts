@@ -3,6 +3,7 @@ import { mkdtempDisposable } from 'node:fs/promises'
 import { runCommand } from '../kubernetes/node/command.ts'
 import { type Containers, startContainers } from './containers.ts'
 import { build, DETACH, PREPARE } from './fresh-containers.ts'
+import { addKubeadms } from './platform-downloads.ts'
 
 /** Unpacks the image `$0`, and adds the packages of `platform install` to its mirror. */
 const UNPACK = String.raw`
@@ -29,14 +30,20 @@ const ADAPT = String.raw`
   done
   ln -sf null /dev/kmsg
   mount --make-rshared /
-  echo nameserver 192.0.2.1 >/etc/resolv.conf
+  ip route | awk '$1 == "default" { print "nameserver", $3 }' >/etc/resolv.conf
 
   # The machine may lack CAP_SYS_RESOURCE, and its disk is not the server's to manage.
   mkdir -p /etc/containerd/conf.d /etc/kubelet.conf.d
   printf '%s\n' 'version = 3' '[plugins."io.containerd.cri.v1.runtime"]' 'restrict_oom_score_adj = true' \
     >/etc/containerd/conf.d/lab.toml
-  printf '%s\n' 'apiVersion: kubelet.config.k8s.io/v1beta1' 'kind: KubeletConfiguration' 'oomScoreAdj: 0' \
+  printf '%s\n' 'apiVersion: kubelet.config.k8s.io/v1beta1' 'kind: KubeletConfiguration' 'oomScoreAdj: 0' 'failCgroupV1: false' \
     'evictionHard: { nodefs.available: 0%, imagefs.available: 0% }' >/etc/kubelet.conf.d/lab.conf
+
+  # This machine may have cgroup v1, which the checks of the CLI refuse.
+  if [ ! -e /sys/fs/cgroup/cgroup.controllers ]; then
+    mount -o remount,rw /sys/fs/cgroup
+    touch /sys/fs/cgroup/cgroup.controllers
+  fi
 
   # The agent must neither see the pretended modules nor have a mount namespace.
   printf '[Service]\nExecStartPre=rm -rf /sys/module/drbd /sys/module/openvswitch\n' |
@@ -45,12 +52,16 @@ const ADAPT = String.raw`
   systemctl daemon-reexec`
 
 /** Boots the servers. */
-export async function startPlatformContainers(names: readonly string[]): Promise<Containers> {
+export async function startPlatformContainers(
+  names: readonly string[],
+  subnet?: string,
+): Promise<Containers> {
   await using stack = new AsyncDisposableStack()
   const { path: image } = stack.use(await mkdtempDisposable('/var/tmp/keelson-image-'))
   await runCommand('bash', ['-ec', UNPACK, build('test/lab/image/fresh')], { cwd: image })
+  await addKubeadms(image)
 
-  const site = await startContainers({ names, image, kubelet: true })
+  const site = await startContainers({ names, subnet, image, kubelet: true })
   stack.defer(async () => {
     await Promise.allSettled(names.map((name) => site.server(name).ok(DETACH)))
     await site.stop()

@@ -144,6 +144,7 @@ function sectionsOf(server: DebianServer): Record<string, Facts> {
       store: isControlNode,
       agent: true,
       mounts: 'shared',
+      cgroups: 'unified',
     },
   }
 }

@@ -1,5 +1,5 @@
 /** The state of the servers in which each command makes sense. */
-import { KUBERNETES_VERSION } from '../../../cli/src/servers/platform/pins.ts'
+import { KUBERNETES } from '../../../cli/src/servers/platform/pins.ts'
 import type { PlatformRecord } from '../../../cli/src/servers/platform/survey.ts'
 import type { SetupRecord } from '../../../cli/src/servers/setup/record.ts'
 import type { ParsedCommand } from '../command-lines.ts'
@@ -76,7 +76,7 @@ function platformOf(controlPlane: readonly Member[]): PlatformRecord {
   return {
     phase: 'installed',
     plan: {
-      version: KUBERNETES_VERSION,
+      version: KUBERNETES.version,
       domain: 'example.org',
       addresses: '',
       podNetwork: 'kube-router',

@@ -3,14 +3,14 @@ import { spawn } from 'node:child_process'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect } from 'vitest'
-import { renderNatRules } from '../../../cli/src/servers/index.ts'
+import { KUBERNETES, renderNatRules } from '../../../cli/src/servers/index.ts'
 import { relay } from '../../kubernetes/operators/relay.ts'
-import { kubernetesProgram } from '../../kubernetes/programs.ts'
 import { installTools } from '../../suites/packages.ts'
 import type { CommandResult, Containers } from '../containers.ts'
 import { servePlatformCharts } from '../platform-charts.ts'
 import { startPlatformContainers } from '../platform-containers.ts'
-import { buildDownloads } from '../platform-downloads.ts'
+import { buildDownloads, bundleImages, programOf } from '../platform-downloads.ts'
+import { assemble } from './counter.ts'
 
 /** For `expect.poll`. */
 export const SLOWLY = { interval: 3_000, timeout: 180_000 }
@@ -18,15 +18,24 @@ export const SLOWLY = { interval: 3_000, timeout: 180_000 }
 /** The app that the tutorial creates. */
 export const DATABASE = 'tenant-shop/Postgres/db'
 
-/** Set by `startSite`. */
+/** Set by `startServers`. */
 export let site: Containers
 
-/** Boots a, b and c, and writes the answers file lab.yaml, which names the local mirrors. */
-export async function startSite(resources: AsyncDisposableStack): Promise<void> {
-  installTools(['test/kubernetes/node', 'test/kubernetes/operators/bundles'])
-  site = await startPlatformContainers(['a', 'b', 'c'])
+/** Boots a, b and c. */
+export async function startServers(
+  resources: AsyncDisposableStack,
+  subnet?: string,
+): Promise<void> {
+  installTools(['test/kubernetes/node'])
+  site = await startPlatformContainers(['a', 'b', 'c'], subnet)
   resources.defer(site.stop)
-  await buildDownloads(join(site.directory, 'downloads'))
+}
+
+/** Boots the servers, and writes the answers file lab.yaml, which names the local mirrors. */
+export async function startSite(resources: AsyncDisposableStack): Promise<void> {
+  installTools(['test/kubernetes/operators/bundles'])
+  await startServers(resources)
+  await buildDownloads(join(site.directory, 'downloads'), bundleImages())
 
   // A Unix socket is reachable from both networks.
   const charts = resources.use(await servePlatformCharts(site.directory))
@@ -50,7 +59,8 @@ export async function startSite(resources: AsyncDisposableStack): Promise<void> 
   )
 }
 
-function stdoutOf({ code, stderr, stdout }: CommandResult): string {
+/** The output of a command that has to succeed. */
+export function stdoutOf({ code, stderr, stdout }: CommandResult): string {
   expect(code, stderr).toBe(0)
   return stdout
 }
@@ -67,8 +77,32 @@ export const save = (name: string, text: string) => writeFile(join(site.director
 
 /** Runs kubectl on the workstation. */
 export async function kubectl(line: string, config = 'admin.conf'): Promise<string> {
-  const script = `${await kubernetesProgram('kubectl')} --kubeconfig ${config} ${line}`
+  const script = `${await programOf(KUBERNETES, 'kubectl')} --kubeconfig ${config} ${line}`
   return stdoutOf(await site.exec(['sh', '-c', script])).trim()
+}
+
+/** Starts the guest of counter.s on the server a, through the CLI that `run` calls. */
+export async function startGuest(run: (line: string) => Promise<string>): Promise<void> {
+  const a = site.server('a')
+  await run('volume create root --size 16MiB')
+  await writeFile(join(a.root, 'srv/counter'), assemble(site.directory, 'counter'))
+  await a.ok(String.raw`dd if=/srv/counter of=/run/keelson/volumes/root conv=nocreat,fsync
+      printf 'cgroup_controllers = []\nnamespaces = []\nremember_owner = 0\n' >>/etc/libvirt/qemu.conf
+      systemctl restart libvirtd`)
+
+  await run(
+    'vm create counter --cpu 1 --memory 1GiB --volume root --no-default-network --timeout 3m',
+  )
+}
+
+/** The guest of counter.s has never restarted, has read back each write, and still writes. */
+export async function expectGuestWriting(): Promise<void> {
+  const sector = 'dd if=/run/keelson/volumes/root skip=1 count=1 iflag=direct | od -An -tu4 -N12'
+  const read = async () => (await site.server('a').ok(sector)).split(/\s+/).map(Number)
+
+  const [count, surprises, bootCount] = await read()
+  expect({ bootCount, surprises }).toEqual({ bootCount: 0, surprises: 0 })
+  await expect.poll(async () => (await read())[0], SLOWLY).toBeGreaterThan(count!)
 }
 
 /** Starts a web server in a tenant's namespace, and returns its address and port. */

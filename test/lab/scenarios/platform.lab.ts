@@ -3,25 +3,25 @@
  * and CloudNativePG: on one server, then on three. Each test continues where the last one ended.
  */
 import { readFileSync } from 'node:fs'
-import { writeFile } from 'node:fs/promises'
-import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { parse, stringify } from 'yaml'
+import { KUBERNETES } from '../../../cli/src/servers/index.ts'
 import { quantityOrZero } from '../../../kubernetes/src/api-server/index.ts'
 import { lacksCharts, lacksParts } from '../../kubernetes/operators/supplied-parts.ts'
 import { DETACH } from '../fresh-containers.ts'
 import { PLATFORM_PARTS } from '../platform-downloads.ts'
-import { assemble } from './counter.ts'
 import { networkTests } from './platform-network.ts'
 import {
   attempt,
   connectNat,
   credentials,
+  expectGuestWriting,
   keelson,
   kubectl,
   SLOWLY,
   save,
   site,
+  startGuest,
   startSite,
 } from './platform-site.ts'
 
@@ -60,16 +60,6 @@ async function expectOrders(): Promise<void> {
     .toBe('100')
 }
 
-/** The guest of counter.s has never restarted, has read back each write, and still writes. */
-async function expectGuestWriting(): Promise<void> {
-  const sector = 'dd if=/run/keelson/volumes/root skip=1 count=1 iflag=direct | od -An -tu4 -N12'
-  const read = async () => (await site.server('a').ok(sector)).split(/\s+/).map(Number)
-
-  const [count, surprises, bootCount] = await read()
-  expect({ bootCount, surprises }).toEqual({ bootCount: 0, surprises: 0 })
-  await expect.poll(async () => (await read())[0], SLOWLY).toBeGreaterThan(count!)
-}
-
 describe.skipIf(lacksParts('platform', ...PLATFORM_PARTS) || lacksCharts('platform'))(
   'platform',
   () => {
@@ -90,15 +80,7 @@ function installation(): void {
       `cluster init ${a.url} --uplink none --transit-encryption off --pool-directory /mnt/a ${SETUP}`,
     )
     await connectNat('a')
-    await keelson('volume create root --size 16MiB')
-    await writeFile(join(a.root, 'srv/counter'), assemble(site.directory, 'counter'))
-    await a.ok(String.raw`dd if=/srv/counter of=/run/keelson/volumes/root conv=nocreat,fsync
-      printf 'cgroup_controllers = []\nnamespaces = []\nremember_owner = 0\n' >>/etc/libvirt/qemu.conf
-      systemctl restart libvirtd`)
-
-    await keelson(
-      'vm create counter --cpu 1 --memory 1GiB --volume root --no-default-network --timeout 3m',
-    )
+    await startGuest(keelson)
     await expectGuestWriting()
   })
 
@@ -306,13 +288,15 @@ function threeServers(): void {
     for (const name of ['a', 'b', 'c']) {
       await site
         .server(name)
-        .ok('sed -i s/v1.34.3/v1.34.2/ /etc/keelson/platform.json /etc/keelson-kubernetes/joined')
+        .ok(
+          `sed -i s/${KUBERNETES.version}/v1.36.0/ /etc/keelson/platform.json /etc/keelson-kubernetes/joined`,
+        )
     }
 
     await site.exec([
       'sh',
       '-c',
-      `for sum in $(cut -c-64 downloads/SHA256SUMS); do rm ${a.root}/opt/keelson-kubernetes/installed/$sum; done`,
+      `for sum in $(cut -c-64 downloads/SHA256SUMS); do rm -f ${a.root}/opt/keelson-kubernetes/installed/$sum; done`,
     ])
 
     const before = await pids()

@@ -146,7 +146,13 @@
   real: kubeadm, containerd, etcd, kube-router, Flux, MetalLB and CloudNativePG in containers
   simulated: the VMs' routers
   versions: [systemd-container]
-  leavesOut: Upstream downloads and images, DRBD, cgroup v2, AppArmor, reboots, power cuts, Cilium, an upgrade between two versions
+  leavesOut: Upstream downloads and images, DRBD, cgroup v2, AppArmor, reboots, power cuts, Cilium
+
+- integration: Kubernetes upgrade
+  suites: [platform-upgrade]
+  real: Keelson 0.5.0, kubeadm and Kubernetes 1.34 to 1.36, containerd, etcd, kube-router and PostgreSQL in three containers
+  versions: [systemd-container]
+  leavesOut: The bundle, upstream downloads and images, DRBD, cgroup v2
 
 - integration: Failover of pods and VMs
   suites: [platform-power-cut]

@@ -2,14 +2,16 @@
 # `pin` is a text in that file. `ends` is null if the project has announced no date.
 # The dates are from https://endoflife.date (MIT License).
 cli/src/servers/platform/pins.ts:
-  - { name: Kubernetes, pin: v1.34., ends: 2026-10-27 }
+  - { name: Kubernetes, pin: v1.36., ends: 2027-06-28 }
   - { name: containerd, pin: v2.3., ends: 2028-04-30 }
   - { name: runc, pin: v1.4., ends: null }
   - { name: CNI plugins, pin: v1.9., ends: null }
   - { name: etcd, pin: v3.6., ends: null }
-  - { name: Helm, pin: v3.18., ends: null }
+  - { name: Helm, pin: v3.22., ends: null }
 cli/src/commands/talos/init/machine-config.ts:
   - { name: Kubernetes for Talos 1.10, pin: v1.33., ends: 2026-06-28 }
+  - { name: Kubernetes for Talos 1.11, pin: v1.34., ends: 2026-10-27 }
+  - { name: Kubernetes for Talos 1.12, pin: v1.35., ends: 2027-02-28 }
 bundles/paas-full.yaml:
   - { name: cert-manager, pin: v1.20., ends: null }
 bundles/apps/clickhouse.yaml:

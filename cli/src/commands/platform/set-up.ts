@@ -14,8 +14,9 @@ import {
   describePlatform,
   fetchDownloads,
   installPlatform,
+  intermediateReleases,
   isControlNode,
-  KUBERNETES_VERSION,
+  KUBERNETES,
   orRetry,
   type PlatformAnswers,
   type PlatformNode,
@@ -64,10 +65,11 @@ export async function setUpPlatform(
   const plan: PlatformPlan = {
     restoredFrom: backup?.digest,
     ...planPlatform(servers, answers, report),
-    version: KUBERNETES_VERSION,
+    version: KUBERNETES.version,
   }
 
-  const pins = await resolvePins(session, plan.sources)
+  const intermediates = intermediateReleases(servers)
+  const pins = await resolvePins(session, plan.sources, intermediates)
   checkVersions(servers, isUpgrade, report)
   checkPlatform(plan, servers, await readContext(session), report)
   await checkRestore(backup, servers, report)
@@ -77,7 +79,11 @@ export async function setUpPlatform(
 
   if (dryRun) {
     await session.print({
-      json: { plan, problems, downloads: pins.map(({ sha256, url }) => ({ url, sha256 })) },
+      json: {
+        plan,
+        problems,
+        downloads: pins.map(({ name, sha256, url }) => ({ name, url, sha256 })),
+      },
       names,
       human: ({ paint }) =>
         `${describePlatform(plan, servers, problems, paint)}Dry run: nothing was changed.\n`,
@@ -87,7 +93,7 @@ export async function setUpPlatform(
   refuseFailures(problems)
 
   // A dry run has printed the list by now, so it also serves to collect the files for --from.
-  const downloads = await fetchDownloads(session, plan.sources)
+  const downloads = await fetchDownloads(session, plan.sources, intermediates)
   const { skipBundle = false } = options
   await checkSources(session, plan, servers, { downloads, isUpgrade, skipBundle }, report)
   session.progress.clear()

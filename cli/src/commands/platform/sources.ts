@@ -8,6 +8,7 @@ import {
   establishedMember,
   inParallel,
   isControlNode,
+  kubeadmImages,
   type PlatformPlan,
   type PlatformServer,
   type Report,
@@ -35,7 +36,8 @@ export async function checkSources(
   const archiveOf = (program: string) =>
     downloads.programs.find(({ name }) => name.startsWith(program))!
 
-  const images = await baseImages(plan)
+  const passed = downloads.intermediates.flatMap(({ release }) => kubeadmImages(release))
+  const images = [...(await baseImages(plan)), ...passed]
 
   if (!skipBundle && changing.length === servers.length) {
     session.progress.show('checking the charts')

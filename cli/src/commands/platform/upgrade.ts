@@ -1,5 +1,5 @@
 /** `keelson platform upgrade`: bring Kubernetes and the bundle to this release's versions. */
-import { downloadFlags, KUBERNETES_VERSION, platformFlags } from '../../servers/index.ts'
+import { downloadFlags, KUBERNETES, platformFlags } from '../../servers/index.ts'
 import { defineVerb, toggle, type Verb } from '../../verb/index.ts'
 import { loginFlags } from '../cluster/lifecycle/index.ts'
 import { setUpPlatform } from './set-up.ts'
@@ -9,7 +9,6 @@ export const upgrade: Verb = defineVerb({
   name: 'upgrade',
   summary: "upgrade Kubernetes and the operators to this CLI's versions",
   description:
-    'Experimental: it has not yet run between two Kubernetes versions. ' +
     'Run "cluster upgrade" first. Backs up Kubernetes, then upgrades the control ' +
     'plane, the kubelets and the bundle, one node at a time. VMs keep running. Repeat the ' +
     'command to resume it.',
@@ -21,5 +20,5 @@ export const upgrade: Verb = defineVerb({
   },
   examples: ['platform upgrade --dry-run', 'platform upgrade --yes'],
   run: ({ flags, session }) =>
-    setUpPlatform(session, { ...flags, isUpgrade: true }, `Kubernetes is ${KUBERNETES_VERSION}.\n`),
+    setUpPlatform(session, { ...flags, isUpgrade: true }, `Kubernetes is ${KUBERNETES.version}.\n`),
 })

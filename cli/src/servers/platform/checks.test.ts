@@ -9,7 +9,7 @@ import { checkRestore } from './backup.ts'
 import { checkPlatform, type PlatformContext } from './checks.ts'
 import { planPlatform } from './plan.ts'
 import type { PlatformNode } from './survey.ts'
-import { checkVersions } from './upgrade.ts'
+import { checkVersions, intermediateReleases } from './upgrade.ts'
 
 const GIB = 2 ** 30
 
@@ -31,6 +31,7 @@ function node(number: number, changes: Case['survey'] = {}): PlatformNode {
     freeOptBytes: 50 * GIB,
     hasManagedAgent: true,
     sharesAgentMounts: true,
+    hasCgroupV2: true,
     releaseVersion: '1.0.0',
     traces: [],
     listening: ['tcp/2379'],
@@ -94,6 +95,7 @@ it.each<[string, Case]>([
   ['port 2479 is in use', { survey: { listening: ['tcp/2479'] } }],
   ['already has Kubernetes', { survey: { traces: ['containerd.service'] } }],
   ['its own mount namespace', { survey: { sharesAgentMounts: false } }],
+  ['uses cgroup v1', { survey: { hasCgroupV2: false } }],
   ['another Kubernetes cluster', { context: { hasLayer: true } }],
   ['memory beside its VMs', { context: { vmMemoryBytes: new Map([['n1', 13 * GIB]]) } }],
   ['first run keelson cluster upgrade', { survey: { releaseVersion: '0.4.0' } }],
@@ -125,14 +127,15 @@ it('the platform plan reuses the surviving Kubernetes control plane nodes, and f
 })
 
 it.each([
-  ['v1.34.1', 'installed', true, /^$/],
-  ['v1.34.11', 'upgrading', true, /^$/],
-  ['v1.33.9', 'installed', true, /^warning: its pods restart/],
-  ['v1.32.0', 'installed', true, /^fails: .* a CLI that has v1.33/],
-  ['v1.34.100', 'installed', true, /^fails: .* cannot be downgraded/],
-  ['v1.33.9', 'upgrading', true, /^fails: .* was interrupted/],
-  ['v1.34.11', 'upgrading', false, /^fails: .* was interrupted/],
-  ['v1.34.1', 'installed', false, /^fails: .* first run keelson platform upgrade/],
+  ['v1.36.1', 'installed', true, /^$/],
+  ['v1.36.8', 'upgrading', true, /^$/],
+  ['v1.34.3', 'installed', true, /^warning: its pods restart/],
+  ['v1.35.12', 'upgrading', true, /^warning: its pods restart/],
+  ['v1.33.9', 'installed', true, /^fails: .* a CLI that has v1.34/],
+  ['v1.36.100', 'installed', true, /^fails: .* cannot be downgraded/],
+  ['v1.34.3', 'upgrading', true, /^fails: .* was interrupted/],
+  ['v1.35.12', 'upgrading', false, /^fails: .* was interrupted/],
+  ['v1.36.1', 'installed', false, /^fails: .* first run keelson platform upgrade/],
 ] as const)(
   'the version check passes, warns or fails as expected for Kubernetes %s in the phase "%s" (upgrade requested: %s)',
   (version, phase, isUpgrade, expected) => {
@@ -143,6 +146,23 @@ it.each([
       report,
     )
     expect(report.problems.map(({ result, text }) => `${result}: ${text}`).join()).toMatch(expected)
+  },
+)
+
+it.each([
+  ['v1.34.3', 'installed', true, ['v1.35.12']],
+  ['v1.35.12', 'upgrading', true, ['v1.35.12']],
+  ['v1.35.4', 'installed', true, []],
+  ['v1.34.3', 'installing', false, []],
+] as const)(
+  'beside a node on its way to the newest Kubernetes, one with %s (%s, joined: %s) passes through %j',
+  (version, phase, hasJoined, expected) => {
+    const nodes = [
+      node(1, { hasJoined: true, record: { ...record, phase: 'upgrading' } }),
+      node(2, { hasJoined, record: { plan: { ...record.plan, version }, phase } }),
+    ]
+
+    expect(intermediateReleases(nodes).map((release) => release.version)).toEqual(expected)
   },
 )
 

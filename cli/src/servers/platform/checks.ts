@@ -267,6 +267,11 @@ function checkCapacity(
     report.fail(name, 'its agent was not installed by keelson cluster init or node add')
   }
 
+  // An upgrade would stop the pods, and the new kubelet would then refuse to start.
+  if (!survey.hasCgroupV2) {
+    report.fail(name, 'uses cgroup v1; boot it without systemd.unified_cgroup_hierarchy=0')
+  }
+
   if (isControl && survey.cpus < 2) report.fail(name, 'has one CPU; kubeadm needs two')
 
   const neededBytes = isControl ? CONTROL_MEMORY_BYTES : WORKER_MEMORY_BYTES

@@ -7,8 +7,8 @@ import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { expect, it } from 'vitest'
 import type { Session } from '../../verb/index.ts'
-import { fetchDownloads } from './downloads.ts'
-import { PINS } from './pins.ts'
+import { fetchDownloads, resolvePins } from './downloads.ts'
+import { INTERMEDIATE_RELEASES, PINS } from './pins.ts'
 
 it('accepts downloads from a mirror only if their checksums match, and downloads a cached file again only if it is damaged', async () => {
   const requested: string[] = []
@@ -46,6 +46,21 @@ it('accepts downloads from a mirror only if their checksums match, and downloads
   await fetchWith('sums')
   expect(requested).toEqual([PINS[0]!.url.replace('https:/', '')])
   expect(await readFile(file, 'utf8')).toBe('kubeadm')
+})
+
+it('tells the checksum of an intermediate kubeadm from that of the newest by its directory', async () => {
+  await using home = await mkdtempDisposable(join(tmpdir(), 'keelson-'))
+  const [newest, passed] = ['a', 'b'].map((digit) => digit.repeat(64))
+  const sums = `${newest}  files/v1.36.8/kubeadm\n${passed}  files/v1.35.12/kubeadm\n`
+  await writeFile(join(home.path, 'sums'), sums)
+
+  const session = { terminal: { directory: home.path } } as unknown as Session
+  const pins = await resolvePins(session, { checksums: 'sums' }, INTERMEDIATE_RELEASES)
+
+  expect(pins.filter(({ url }) => url.endsWith('/kubeadm'))).toMatchObject([
+    { name: 'kubeadm', sha256: newest },
+    { name: 'v1.35.12/kubeadm', sha256: passed },
+  ])
 })
 
 it("asks the workstation's proxy, and names every file that it lacks", async () => {

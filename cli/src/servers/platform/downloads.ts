@@ -9,46 +9,69 @@ import { readText } from '../../files/index.ts'
 import type { Session } from '../../verb/index.ts'
 import { type Artifact, createReport, readArtifact, refuseFailures } from '../host/index.ts'
 import type { DownloadAnswers } from './answers.ts'
-import { PINS, type Pin } from './pins.ts'
+import {
+  fileNameOf,
+  INTERMEDIATE_RELEASES,
+  type KubernetesRelease,
+  kubeadmPin,
+  PINS,
+  type Pin,
+} from './pins.ts'
+
+const INTERMEDIATE_FILES = INTERMEDIATE_RELEASES.map(kubeadmPin).map(fileNameOf)
 
 /** A local file, and the shell that installs it on a server as `$file`. */
 export interface Installable extends Artifact {
   readonly install: string
 }
 
+/** A pin as the operator's flags change it. */
+export interface ResolvedPin extends Pin {
+  /** Its path in the directory of --from. */
+  readonly name: string
+}
+
 interface Program extends Installable {
-  /** The upstream name of its file. */
+  /** Its path in the directory of --from. */
   readonly name: string
 }
 
 /** Everything that is sent to each server. */
 export interface Downloads {
   readonly programs: readonly Program[]
+  /** The releases that an upgrade passes through, oldest first. */
+  readonly intermediates: readonly { release: KubernetesRelease; kubeadm: Installable }[]
   /** Archives of container images. */
   readonly images: readonly Artifact[]
 }
 
-/** The URL and checksum of each program. Raises INVALID_ARGUMENT for a bad --checksums file. */
+/**
+ * The URL and checksum of each program, also for the releases that an upgrade passes through.
+ * Raises INVALID_ARGUMENT for a bad --checksums file.
+ */
 export async function resolvePins(
   { terminal }: Session,
   { checksums, mirror }: DownloadAnswers,
-): Promise<Pin[]> {
+  intermediates: readonly KubernetesRelease[] = [],
+): Promise<ResolvedPin[]> {
   const own = new Map<string, string>()
   const text = checksums ? await readText(resolve(terminal.directory, checksums), checksums) : ''
 
   for (const [index, line] of text.split('\n').entries()) {
     const [, sha256, path] = /^([\da-f]{64})\s+\*?(.+)$/i.exec(line.trim()) ?? []
     if (sha256 && path) {
-      own.set(basename(path), sha256.toLowerCase())
+      const name = INTERMEDIATE_FILES.find((one) => `/${path}`.endsWith(`/${one}`))
+      own.set(name ?? basename(path), sha256.toLowerCase())
     } else if (line.trim() !== '') {
       throw usageError(`${checksums}:${index + 1}: expected a SHA-256 checksum and a file name`)
     }
   }
 
-  return PINS.map(({ install, sha256, url }) => ({
-    url: mirror ? `${mirror}/${url.slice('https://'.length)}` : url,
-    sha256: own.get(basename(url)) ?? sha256,
-    install,
+  return [...PINS, ...intermediates.map(kubeadmPin)].map((pin) => ({
+    name: fileNameOf(pin),
+    url: mirror ? `${mirror}/${pin.url.slice('https://'.length)}` : pin.url,
+    sha256: own.get(fileNameOf(pin)) ?? pin.sha256,
+    install: pin.install,
   }))
 }
 
@@ -56,13 +79,14 @@ export async function resolvePins(
 export async function fetchDownloads(
   session: Session,
   answers: DownloadAnswers,
+  intermediates: readonly KubernetesRelease[] = [],
 ): Promise<Downloads> {
   const directory = answers.from && resolve(session.terminal.directory, answers.from)
   const report = createReport()
-  const programs: Program[] = []
+  const files: Program[] = []
 
-  for (const pin of await resolvePins(session, answers)) {
-    const name = basename(pin.url)
+  for (const pin of await resolvePins(session, answers, intermediates)) {
+    const { name } = pin
     session.progress.show(`getting ${name}`)
 
     try {
@@ -70,7 +94,7 @@ export async function fetchDownloads(
         ? await verify(join(directory, name), pin)
         : await download(session, pin)
 
-      programs.push({ ...artifact, name, install: pin.install })
+      files.push({ ...artifact, name, install: pin.install })
     } catch (error) {
       session.terminal.signal.throwIfAborted()
       report.fail(name, `${errorChain(error)}; ${remedy(answers, pin)}`)
@@ -78,15 +102,20 @@ export async function fetchDownloads(
   }
 
   refuseFailures(report.problems, 'some programs are missing or damaged; nothing was changed')
-  if (!directory) return { programs, images: [] }
 
-  const archives = globSync('images/*.tar', { cwd: directory })
-  const images = await Promise.all(archives.map((path) => readArtifact(join(directory, path))))
-  return { programs, images }
+  const archives = directory ? globSync('images/*.tar', { cwd: directory }) : []
+  return {
+    programs: files.slice(0, PINS.length),
+    intermediates: intermediates.map((release, index) => ({
+      release,
+      kubeadm: files[PINS.length + index]!,
+    })),
+    images: await Promise.all(archives.map((path) => readArtifact(join(directory!, path)))),
+  }
 }
 
-function remedy({ from, mirror }: DownloadAnswers, { url }: Pin): string {
-  if (from) return `put ${url} in the directory of --from`
+function remedy({ from, mirror }: DownloadAnswers, { name, url }: ResolvedPin): string {
+  if (from) return `put ${url} in the directory of --from, as ${name}`
   return `check ${mirror ? 'the mirror' : 'the connection'} and https_proxy, or pass --from with the file`
 }
 

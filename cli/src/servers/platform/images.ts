@@ -3,7 +3,7 @@ import { createLocalRunner } from '@keelson/shared/exec'
 import { isMap } from '@keelson/shared/model'
 import type { Artifact } from '../host/index.ts'
 import { layerObjects, podNetworkObjects } from './manifests.ts'
-import { KUBEADM_IMAGES } from './pins.ts'
+import { KUBERNETES, kubeadmImages } from './pins.ts'
 import type { PlatformPlan } from './survey.ts'
 
 const LIST_MS = 600_000
@@ -11,7 +11,7 @@ const LIST_MS = 600_000
 /** The images of Kubernetes itself, the pod network and the CSI sidecars. */
 export async function baseImages(plan: PlatformPlan): Promise<string[]> {
   const network = plan.podNetwork === 'kube-router' ? await podNetworkObjects(plan) : []
-  return [...KUBEADM_IMAGES, ...imagesIn([network, await layerObjects(plan)])]
+  return [...kubeadmImages(KUBERNETES), ...imagesIn([network, await layerObjects(plan)])]
 }
 
 /** The images of all containers in these Kubernetes objects, by their full names. */

@@ -5,13 +5,14 @@ import { expect, it } from 'vitest'
 import type { Session } from '../../verb/index.ts'
 import { createReport } from '../host/index.ts'
 import { startKubernetesEtcd } from './etcd.ts'
+import { INTERMEDIATE_RELEASES } from './pins.ts'
 import { planPlatform } from './plan.ts'
 import { leaveKubernetes } from './removal.ts'
 import type { PlatformServer } from './survey.ts'
 import { upgradeNodes } from './upgrade.ts'
 
 const ALL = ['1', '2', '3']
-const NO_DOWNLOADS = { programs: [], images: [] }
+const NO_DOWNLOADS = { programs: [], intermediates: [], images: [] }
 
 /** Its clock jumps ahead instead of waiting. */
 function createSession(): Session {
@@ -69,7 +70,7 @@ function createServers(voters: readonly string[], withData = voters) {
         .join('\n')
     }
 
-    if (script.includes('kubelet --version')) return `Kubernetes v1.${name === '3' ? 33 : 34}.0`
+    if (script.includes('kubelet --version')) return `Kubernetes v1.${name === '3' ? 34 : 36}.0`
     return /healthz|MainPID/.test(script) ? 'ok' : ''
   }
 
@@ -78,7 +79,9 @@ function createServers(voters: readonly string[], withData = voters) {
       if (fake.stepsLeft-- <= 0) throw new KeelsonError('UNAVAILABLE', 'killed')
 
       const step =
-        /snapshot save|upgrade (apply|node)|restart kubelet|stop-pods|delete node \d/.exec(script)
+        /snapshot save|upgrade (apply \S+|node)|restart kubelet|stop-pods|delete node \d/.exec(
+          script,
+        )
       if (step) log.push(`${name}: ${step[0]}`)
       return answer(name, script)
     }
@@ -124,11 +127,16 @@ it.each([
 
 it('a Kubernetes upgrade updates all API servers before any kubelet, and stops pods only when the minor version changes', async () => {
   const { log, survey } = createServers(ALL)
-  await upgradeNodes(createSession(), plan, ALL.map(survey), NO_DOWNLOADS)
+  const kubeadm = { file: import.meta.filename, digest: 'sum', sizeBytes: 1, install: '' }
+  const intermediates = INTERMEDIATE_RELEASES.map((release) => ({ release, kubeadm }))
+  await upgradeNodes(createSession(), plan, ALL.map(survey), { ...NO_DOWNLOADS, intermediates })
 
   expect(log).toEqual([
     '1: snapshot save',
-    '1: upgrade apply',
+    '1: upgrade apply v1.35.12',
+    '2: upgrade node',
+    '3: upgrade node',
+    '1: upgrade apply v1.36.8',
     '2: upgrade node',
     '3: upgrade node',
     '1: restart kubelet',

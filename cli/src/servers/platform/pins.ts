@@ -1,4 +1,8 @@
-/** The upstream programs that `platform install` puts on servers, for x86-64. */
+/**
+ * The upstream programs that `platform install` puts on servers, for x86-64. The checksums are from
+ * Kubespray's `checksums.yml` at commit bd87c7f3.
+ */
+import { basename } from 'node:path'
 
 /** One pinned file. */
 export interface Pin {
@@ -8,44 +12,78 @@ export interface Pin {
   readonly install: string
 }
 
-/** The version of kubeadm, the kubelet and the control plane's images. */
-export const KUBERNETES_VERSION = 'v1.34.11'
-/** The sandbox image that this kubeadm expects. */
-export const PAUSE_IMAGE = 'registry.k8s.io/pause:3.10.1'
-/** The cluster DNS that it installs. */
-export const COREDNS_IMAGE = 'registry.k8s.io/coredns/coredns:v1.12.1'
+/** A release of Kubernetes, with the images whose versions its kubeadm chooses. */
+export interface KubernetesRelease {
+  readonly version: string
+  readonly kubeadmSha256: string
+  readonly corednsImage: string
+  readonly pauseImage: string
+}
 
-/** All images that kubeadm needs with an external etcd. */
-export const KUBEADM_IMAGES: readonly string[] = [
-  ...['apiserver', 'controller-manager', 'scheduler', 'proxy'].map(
-    (name) => `registry.k8s.io/kube-${name}:${KUBERNETES_VERSION}`,
-  ),
-  COREDNS_IMAGE,
-  PAUSE_IMAGE,
+/** What new clusters get. CloudNativePG 1.30 supports no later minor version. */
+export const KUBERNETES: KubernetesRelease = {
+  version: 'v1.36.8',
+  kubeadmSha256: '083e923e5ee688883c842aa71600fc7442aa1a11ded618d4d0b1beb9eb245456',
+  corednsImage: 'registry.k8s.io/coredns/coredns:v1.14.2',
+  pauseImage: 'registry.k8s.io/pause:3.10.2',
+}
+
+/** The minor versions that an older control plane passes through, oldest first. */
+export const INTERMEDIATE_RELEASES: readonly KubernetesRelease[] = [
+  {
+    version: 'v1.35.12',
+    kubeadmSha256: '48d419b85369608161a12a5fdc1a2fc5715613541d9accbd85ebd085d08e6de6',
+    corednsImage: 'registry.k8s.io/coredns/coredns:v1.13.1',
+    pauseImage: 'registry.k8s.io/pause:3.10.1',
+  },
 ]
 
-const KUBERNETES = `https://dl.k8s.io/release/${KUBERNETES_VERSION}/bin/linux/amd64`
+/** All images that kubeadm needs with an external etcd. */
+export function kubeadmImages({ corednsImage, pauseImage, version }: KubernetesRelease): string[] {
+  return [
+    ...['apiserver', 'controller-manager', 'scheduler', 'proxy'].map(
+      (name) => `registry.k8s.io/kube-${name}:${version}`,
+    ),
+    corednsImage,
+    pauseImage,
+  ]
+}
 
-/** Checksums from Kubespray's `checksums.yml` at commit 46dbdd39, and Helm's release notes. */
+/** The only program that an intermediate release needs. */
+export function kubeadmPin({ kubeadmSha256, version }: KubernetesRelease): Pin {
+  return kubernetesPin(version, 'kubeadm', kubeadmSha256)
+}
+
+/** The path of a file in the directory of --from, and in the file of --checksums. */
+export function fileNameOf({ url }: Pin): string {
+  const release = INTERMEDIATE_RELEASES.find((one) => kubeadmPin(one).url === url)
+  return release ? `${release.version}/kubeadm` : basename(url)
+}
+
+function kubernetesPin(version: string, program: string, sha256: string): Pin {
+  return {
+    url: `https://dl.k8s.io/release/${version}/bin/linux/amd64/${program}`,
+    sha256,
+    install: `install $file bin/${program}`,
+  }
+}
+
+/** What every node gets. */
 export const PINS: readonly Pin[] = [
+  kubeadmPin(KUBERNETES),
+  kubernetesPin(
+    KUBERNETES.version,
+    'kubelet',
+    'de833aea4f44b8d855aa240e7d7e66dca7c67a420ea600b213756b35c59935c1',
+  ),
+  kubernetesPin(
+    KUBERNETES.version,
+    'kubectl',
+    'ce77dd448bc306a1dee7b5913fa805b2dd1d6039340b8032b17be1b1c0c79f4d',
+  ),
   {
-    url: `${KUBERNETES}/kubeadm`,
-    sha256: 'bd3cbe40aff6c7b3b939243ebd80dbd7da207c0e594cfdd434295bf553ea7351',
-    install: 'install $file bin/kubeadm',
-  },
-  {
-    url: `${KUBERNETES}/kubelet`,
-    sha256: '4777a226b2ba3c1d656254bcf3f7ad471bf210042f361094216e51ab4fa9b4b6',
-    install: 'install $file bin/kubelet',
-  },
-  {
-    url: `${KUBERNETES}/kubectl`,
-    sha256: '8efbb9435132a190920eb65a47a8c1ecf755ad85ab57a600c9bedbab460bb7a8',
-    install: 'install $file bin/kubectl',
-  },
-  {
-    url: 'https://github.com/containerd/containerd/releases/download/v2.3.4/containerd-static-2.3.4-linux-amd64.tar.gz',
-    sha256: '1d0eccd52471ab75e8d4645b538f73dc635f905cd2be776366eb1036a0089595',
+    url: 'https://github.com/containerd/containerd/releases/download/v2.3.9/containerd-static-2.3.9-linux-amd64.tar.gz',
+    sha256: 'f4bf30757586f83e8b8e5adb2cf1a2d4b0056108b3fa88308a324a52da1469b6',
     install: 'tar -xozf $file',
   },
   {
@@ -59,13 +97,13 @@ export const PINS: readonly Pin[] = [
     install: 'tar -xozf $file -C cni',
   },
   {
-    url: 'https://github.com/etcd-io/etcd/releases/download/v3.6.14/etcd-v3.6.14-linux-amd64.tar.gz',
-    sha256: 'ffe840ff9295808e88cce2794a18a5ac87f12a5203c8314d0bf6aa119b41bac5',
+    url: 'https://github.com/etcd-io/etcd/releases/download/v3.6.18/etcd-v3.6.18-linux-amd64.tar.gz',
+    sha256: '3482439e0971c6f538b477356fc86825c3a792d2a8d5e67b15550b552e35f3cb',
     install: 'tar -xozf $file -C bin --strip-components 1 --wildcards "*/etcd*"',
   },
   {
-    url: 'https://get.helm.sh/helm-v3.18.6-linux-amd64.tar.gz',
-    sha256: '3f43c0aa57243852dd542493a0f54f1396c0bc8ec7296bbb2c01e802010819ce',
+    url: 'https://get.helm.sh/helm-v3.22.2-linux-amd64.tar.gz',
+    sha256: 'ceb5ab7ba9f8e973a79c23fe68b5932dbf4f943cb2de0679aaf54e68794a9ffd',
     install: 'tar -xozf $file -C bin --strip-components 1 linux-amd64/helm',
   },
 ]

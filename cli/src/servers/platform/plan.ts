@@ -3,7 +3,7 @@ import { type Column, describe, type Paint } from '../../output/index.ts'
 import { type Check, problemLines, type Report } from '../host/index.ts'
 import type { PlatformAnswers } from './answers.ts'
 import { PROGRAMS } from './layout.ts'
-import { KUBERNETES_VERSION } from './pins.ts'
+import { KUBERNETES } from './pins.ts'
 import type { PlatformMember, PlatformNode, PlatformPlan } from './survey.ts'
 
 const HIGHLY_AVAILABLE = 3
@@ -43,7 +43,7 @@ export function planPlatform(
   report: Report,
 ): PlatformPlan {
   const base: PlatformPlan = recordedPlatform(nodes) ?? {
-    version: KUBERNETES_VERSION,
+    version: KUBERNETES.version,
     domain: '',
     addresses: '',
     podNetwork: answers.podNetwork ?? 'kube-router',

@@ -18,7 +18,7 @@ import {
   WORKER_PORTS,
   WORKER_UNITS,
 } from './layout.ts'
-import { PAUSE_IMAGE } from './pins.ts'
+import { KUBERNETES } from './pins.ts'
 import { isControlNode } from './plan.ts'
 import { KUBELET_SETTINGS, sharingSettings } from './shared-resources.ts'
 import type { PlatformPlan, PlatformServer } from './survey.ts'
@@ -30,7 +30,7 @@ version = 3
 imports = ["/etc/containerd/conf.d/*.toml"]
 
 [plugins."io.containerd.cri.v1.images"]
-pinned_images.sandbox = "${PAUSE_IMAGE}"
+pinned_images.sandbox = "${KUBERNETES.pauseImage}"
 registry.config_path = "${REGISTRY_HOSTS}"
 
 [plugins."io.containerd.cri.v1.runtime"]

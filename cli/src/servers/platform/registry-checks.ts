@@ -11,7 +11,7 @@ import { toYaml } from '../../output/index.ts'
 import { type Artifact, type NamedHost, type Report, runOn } from '../host/index.ts'
 import { imagesIn } from './images.ts'
 import { REGISTRY_HOSTS, UNITS } from './layout.ts'
-import { KUBERNETES_VERSION } from './pins.ts'
+import { KUBERNETES } from './pins.ts'
 
 const REQUEST_SECONDS = 60
 
@@ -97,7 +97,7 @@ export async function checkCharts(
 
     // A chart can need the cluster in order to render, which is no reason to refuse it.
     const template = ['template', release, `${name}/${chart}`, '--namespace', namespace]
-    const options = ['--kube-version', KUBERNETES_VERSION, '--skip-tests', '--values', '-']
+    const options = ['--kube-version', KUBERNETES.version, '--skip-tests', '--values', '-']
     const text = await runHelm([...template, ...options], await toYaml(selected.values), (cause) =>
       report.warn(server.name, `the images of the chart ${chart} are not checked: ${cause}`),
     )

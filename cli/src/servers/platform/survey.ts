@@ -65,6 +65,7 @@ interface PlatformFacts {
   readonly hasManagedAgent: boolean
   /** Whether the agent runs, and the kubelet would see the volumes that it mounts. */
   readonly sharesAgentMounts: boolean
+  readonly hasCgroupV2: boolean
   readonly memoryBytes: number
   /** Of the coordinator's release, which contains the Kubernetes layer. */
   readonly releaseVersion: string
@@ -91,6 +92,7 @@ const platformSection: SurveySection<PlatformFacts> = {
     [ ! -d ${STORE_DATA}/member/wal ] || say store yes
     [ ! -x ${AGENT_DIRECTORY}/keelson-agent ] || say agent yes
     [ ! /proc/$(systemctl show -P MainPID keelson-agent)/ns/mnt -ef /proc/1/ns/mnt ] || say mounts shared
+    [ ! -e /sys/fs/cgroup/cgroup.controllers ] || say cgroups unified
     for path in /etc/kubernetes /etc/cni/net.d /var/lib/kubelet /var/lib/containerd /var/lib/rancher /var/lib/k0s; do
       [ -z "$(ls -A -I lost+found $path)" ] || say trace $path
     done
@@ -106,6 +108,7 @@ const platformSection: SurveySection<PlatformFacts> = {
     traces: all('trace'),
     hasManagedAgent: has('agent'),
     sharesAgentMounts: has('mounts'),
+    hasCgroupV2: has('cgroups'),
     memoryBytes: Number(one('memory')) * 1_024,
     releaseVersion: one('release'),
     setupAddress: parseRecord(decoded('setup'))?.server.address,

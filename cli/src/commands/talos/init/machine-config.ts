@@ -2,13 +2,17 @@
 import { existsSync } from 'node:fs'
 import { mkdir, readFile } from 'node:fs/promises'
 import { parse, stringify } from 'yaml'
-import { KUBERNETES_VERSION } from '../../../servers/index.ts'
+import { KUBERNETES } from '../../../servers/index.ts'
 import { parseTalosVersion, patchDocuments, talosPatch } from '../../../talos/index.ts'
 import type { InitPlan, PlannedNode } from './plan.ts'
 import type { Workspace } from './workspace.ts'
 
-/** The newest Kubernetes that Talos 1.10 runs. */
-const OLDER_KUBERNETES_VERSION = 'v1.33.13'
+/** The newest Kubernetes that each older minor version of Talos runs. */
+const OLDER_KUBERNETES: Readonly<Record<number, string>> = {
+  10: 'v1.33.13',
+  11: 'v1.34.11',
+  12: 'v1.35.12',
+}
 
 /**
  * Talos 1.14 moves several of the patched settings to documents of their own. It still accepts this
@@ -58,7 +62,7 @@ export function machineConfigOf(
   const { disk, installer } = node.installation!
   const { image } = installer
   const version = installer.version.minor > NEWEST_FORMAT.minor ? NEWEST_FORMAT : installer.version
-  const kubernetes = version.minor > 10 ? KUBERNETES_VERSION : OLDER_KUBERNETES_VERSION
+  const kubernetes = OLDER_KUBERNETES[version.minor] ?? KUBERNETES.version
 
   const own = [
     ...patchDocuments(talosPatch(plan.bundle.role), version, image),
