@@ -169,7 +169,7 @@ async function installPrevious(): Promise<void> {
   const setUp = (name: string) =>
     `${site.server(name).url} --pool-directory /mnt/${name} --emulation ${YES}`
 
-  await previousKeelson(`cluster init ${setUp('a')} --uplink none --transit-encryption off`)
+  await previousKeelson(`cluster init ${setUp('a')} --uplink none`)
 
   for (const name of ['b', 'c']) {
     await previousKeelson(`cluster coordinator add ${site.server(name).url}`)
@@ -191,7 +191,7 @@ async function upgrade(): Promise<void> {
   const started = () => site.server('b').ok('pgrep -ox postgres')
   const database = await started()
 
-  await keelson(`cluster upgrade ${YES}`)
+  await keelson('cluster upgrade --timeout 10m')
   expect((await attempt(`platform install ${YES}`)).stderr).toContain('first run keelson platform')
 
   for (const { version } of [...INTERMEDIATE_RELEASES, KUBERNETES]) {
