@@ -103,6 +103,8 @@ export async function upgradeNodes(
   await untilHealthy(upgrade)
   await backUpKubernetes(session, members[0]!, 'upgrade')
 
+  if (downloads.images.length > 0) session.progress.note('importing images')
+
   // kubeadm upgrades the DaemonSets of all nodes at once.
   await inParallel(servers, (server) => importImages(server, downloads))
 
