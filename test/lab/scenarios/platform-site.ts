@@ -21,20 +21,21 @@ export const DATABASE = 'tenant-shop/Postgres/db'
 /** Set by `startServers`. */
 export let site: Containers
 
-/** Boots a, b and c. */
+/** Boots the servers. */
 export async function startServers(
   resources: AsyncDisposableStack,
+  names: readonly string[],
   subnet?: string,
 ): Promise<void> {
   installTools(['test/kubernetes/node'])
-  site = await startPlatformContainers(['a', 'b', 'c'], subnet)
+  site = await startPlatformContainers(names, subnet)
   resources.defer(site.stop)
 }
 
-/** Boots the servers, and writes the answers file lab.yaml, which names the local mirrors. */
+/** Boots a, b and c, and writes the answers file lab.yaml, which names the local mirrors. */
 export async function startSite(resources: AsyncDisposableStack): Promise<void> {
   installTools(['test/kubernetes/operators/bundles'])
-  await startServers(resources)
+  await startServers(resources, ['a', 'b', 'c'])
   await buildDownloads(join(site.directory, 'downloads'), bundleImages())
 
   // A Unix socket is reachable from both networks.

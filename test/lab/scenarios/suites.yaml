@@ -150,9 +150,9 @@
 
 - integration: Kubernetes upgrade
   suites: [platform-upgrade]
-  real: Keelson 0.5.0, kubeadm and Kubernetes 1.34 to 1.36, containerd, etcd, kube-router and PostgreSQL in three containers
+  real: Keelson 0.5.0, kubeadm and Kubernetes 1.34 to 1.36, containerd, etcd, kube-router and PostgreSQL in a container
   versions: [systemd-container]
-  leavesOut: The bundle, upstream downloads and images, DRBD, cgroup v2
+  leavesOut: Several servers, the bundle, upstream downloads and images, DRBD, cgroup v2
 
 - integration: Failover of pods and VMs
   suites: [platform-power-cut]
