@@ -97,7 +97,9 @@ describe('OVN networks across two nodes', () => {
     expect(h2!.told().observed[0]).toMatchObject({ phase: 'Ready' })
     await h2!.boot()
     await expect.poll(reached).toEqual(NAMES)
-    await expect.poll(() => h2!.told().kinds).toHaveLength(5)
+    await expect
+      .poll(() => h2!.told().kinds)
+      .toEqual(['network', 'port', 'router', 'securityGroup'])
   })
 
   it('deliver traffic to a port after the port moves to another node', async () => {
