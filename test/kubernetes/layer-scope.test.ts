@@ -3,6 +3,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest'
 import { connectToApiServer } from '../../kubernetes/src/api-server/index.ts'
 import { readApps } from '../../kubernetes/src/kinds/app/index.ts'
 import { installedObjects } from '../../kubernetes/src/kinds/registry.ts'
+import { logOutput } from '../../kubernetes/src/kinds/tenant/log-outputs.ts'
 import { until } from '../programs/index.ts'
 import { type ControlPlane, startControlPlane } from './control-plane.ts'
 import { schemalessDefinition } from './published-kinds.ts'
@@ -236,6 +237,28 @@ it("cannot leave its limits through a tenant's account", async () => {
   await expect(
     kubernetes.kubectl('create', 'deployment', 'x', '--image=x', '-n', 'kube-system', account),
   ).rejects.toThrow('kube-system is protected')
+})
+
+it("routes tenants' logs, and can change nothing else of the log agent", async () => {
+  await kubernetes.apply(namespace('cozy-monitoring'))
+  const write = (data: object, name = 'tenant-log-outputs') =>
+    attempt({
+      apiVersion: 'v1',
+      kind: 'ConfigMap',
+      metadata: { name, namespace: 'cozy-monitoring' },
+      data,
+    })
+
+  const outputs = logOutput(TENANT) + logOutput('tenant-bank')
+  expect(await write({ 'tenants.conf': outputs })).toBe('allowed')
+  expect(await write({})).toBe('allowed')
+
+  for (const more of ['[INPUT]\n    Name exec\n', '    Name file\n', '@INCLUDE x\n']) {
+    expect(await write({ 'tenants.conf': outputs + more })).toContain('is protected')
+  }
+
+  expect(await write({ 'other.conf': outputs })).toContain('is protected')
+  expect(await write({ 'tenants.conf': outputs }, 'platform-log-outputs')).toContain('is protected')
 })
 
 it('cannot have Flux install a chart in this cluster', async () => {

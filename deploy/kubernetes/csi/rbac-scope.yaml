@@ -36,6 +36,13 @@ spec:
         'keelson.io/protected' in variables.spaceLabels
     - name: isTenantRole
       expression: variables.name.matches('^keelson:tenant($|:)')
+    # Fluent Bit reads this file on every node, and other plugins than `http` can run commands there.
+    - name: isLogOutputs
+      expression: |-
+        variables.space == 'cozy-monitoring' && variables.resource == 'configmaps' &&
+        variables.name == 'tenant-log-outputs' && variables.isWritten && !has(object.binaryData) &&
+        object.?data.orValue({}).all(key, key == 'tenants.conf' && object.data[key].matches(
+          r'^(\[OUTPUT\]\n +Name http\n( +(Match_Regex|Host|Port|URI|Format|Json_date_format|Compress|Workers|net\.connect_timeout) [!-~]+\n)+)*$'))
     - name: pods
       expression: |-
         !variables.isWritten ? [] :
@@ -45,7 +52,7 @@ spec:
   validations:
     # A workload or Secret there could take the identity of a more powerful account.
     - expression: |-
-        !variables.isProtected ||
+        !variables.isProtected || variables.isLogOutputs ||
         variables.resource in ['events', 'events.events.k8s.io', 'ingresses/status.networking.k8s.io',
           'persistentvolumeclaims', 'pods/eviction'] ||
         (variables.space == 'keelson-csi' && variables.resource == 'leases.coordination.k8s.io') ||
