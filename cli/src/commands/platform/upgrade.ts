@@ -9,7 +9,7 @@ export const upgrade: Verb = defineVerb({
   name: 'upgrade',
   summary: "upgrade Kubernetes and the operators to this CLI's versions",
   description:
-    'Experimental: no upgrade between two Kubernetes versions has run to its end. ' +
+    'Experimental: between two Kubernetes versions, it has run only on one server. ' +
     'Run "cluster upgrade" first. Backs up Kubernetes, then upgrades the control ' +
     'plane, the kubelets and the bundle, one node at a time. VMs keep running. Repeat the ' +
     'command to resume it.',
