@@ -25,6 +25,7 @@ const OVERRIDES = [
   'ROUNDS',
   'SEED',
   'SEEDS',
+  'SERVERS',
   'STEPS',
   'TOFU',
   'UPDATE_GOLDEN',
