@@ -25,6 +25,12 @@ export function isExcluded({ status }: Volume, node: string): boolean {
   return status.dualPrimary?.excludedNodes.includes(node) ?? false
 }
 
+/** Whether `node` refuses `peer`, a migration target that the source is to go on without. */
+export function isolatesTarget({ status }: Volume, node: string, peer: string): boolean {
+  const { isolatedNode, primaries = [] } = status.dualPrimary ?? {}
+  return peer === isolatedNode && !primaries.includes(node)
+}
+
 /**
  * Every disk that may take a write. Quorum only counts disks, so a primary waits for the other one
  * only if it needs all of these.

@@ -28,6 +28,7 @@ import {
   firstReplica,
   isExcluded,
   isLimitedToTwoNodes,
+  isolatesTarget,
   replicationAddressProblem,
   replicationProfileOf,
   requiredCopies,
@@ -122,8 +123,9 @@ function desiredPeer(state: StateView, volume: Volume, own: Replica, peer: Repli
   // Leaving a peer out would make DRBD forget the blocks that it has missed.
   const record = state.nodes.get(node)
   const isUnusable = record && (!replicationProfileOf(record) || replicationAddressProblem(record))
+  const isLeftOut = isExcluded(volume, node) || isolatesTarget(volume, own.node, node)
   const address =
-    isUnusable || isRetired(volume, peer) || isReplaced(volume, node) || isExcluded(volume, node)
+    isUnusable || isRetired(volume, peer) || isReplaced(volume, node) || isLeftOut
       ? refusedAddress(state.nodes.get(own.node)?.status.replication?.address ?? '', nodeId)
       : record?.status.replication?.address
 

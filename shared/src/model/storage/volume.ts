@@ -99,6 +99,8 @@ export interface VolumeStatus extends contract.VolumeStatus {
     readonly excludedNodes: readonly string[]
     /** The source and the target, once the source is known to wait for the target's disk. */
     readonly primaries?: readonly string[]
+    /** The target, while only the source accepts it: from before that one's grant until after it. */
+    readonly isolatedNode?: string
   }
   /** The disks that have each write, apart from sole copies; unset for two. */
   readonly copies?: number

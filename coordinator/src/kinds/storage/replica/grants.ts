@@ -33,7 +33,7 @@ import {
   soleCopyOn,
   withSoleCopy,
 } from './sole-copies.ts'
-import { findReplica } from './status.ts'
+import { findReplica, withStatus } from './status.ts'
 import { connectedPeerOf } from './unreachable-node.ts'
 import { activeWriters } from './writers.ts'
 
@@ -42,6 +42,55 @@ const PEER_PATIENCE_MS = 60_000
 
 /** How long a node that is not primary yet gives its connections to come up. */
 const CONNECT_PATIENCE_MS = 10_000
+
+/**
+ * Has the other replicas refuse the target of a migration for as long as the source may write
+ * without it. A replica adopts the data generation of any primary that connects to it, so it would
+ * return to the target's, although it has newer writes.
+ */
+export function isolateTarget(state: StateView, volume: Volume, now: number): Volume {
+  const { dualPrimary } = volume.status
+  if (!dualPrimary?.primaries) return volume
+
+  const { isolatedNode: previous, ...rest } = dualPrimary
+  const isolatedNode = targetToIsolate(state, volume, now)
+  if (isolatedNode === previous) return volume
+
+  return withStatus(volume, { dualPrimary: { ...rest, ...(isolatedNode && { isolatedNode }) } })
+}
+
+function targetToIsolate(state: StateView, volume: Volume, now: number): string | undefined {
+  if (writesAloneByDesign(state, volume) || thirdReplicas(volume).length === 0) return undefined
+
+  const source = activeWriters(volume).find((writer) => {
+    // A source without a disk borrows the target's quorum, for which the target needs its peers.
+    const { remote, stage } = findSoleCopy(volume, writer.node) ?? {}
+    if (stage === 'Alone' || (stage === 'Ending' && !remote)) return true
+
+    const replica = findReplica(volume, writer.node)
+    return replica && !writer.isUnconfirmed && mayWriteAlone(state, volume, writer, replica, now)
+  })
+
+  return source && volume.status.dualPrimary?.primaries?.find((node) => node !== source.node)
+}
+
+function thirdReplicas(volume: Volume): readonly Replica[] {
+  const primaries = volume.status.dualPrimary?.primaries
+  return primaries ? dataReplicas(volume).filter(({ node }) => !primaries.includes(node)) : []
+}
+
+/** Whether a replica that would get the source's writes has yet to confirm that it refuses the target. */
+function awaitsIsolation(state: StateView, volume: Volume, source: Replica): boolean {
+  const isGranted = findSoleCopy(volume, source.node)?.stage === 'Alone'
+  if (isGranted || volume.status.dualPrimary?.isolatedNode === undefined) return false
+
+  return thirdReplicas(volume).some(
+    (replica) =>
+      isOnline(state, replica.node) &&
+      isConnected(source, replica.node) &&
+      !hasApplied(state, replica),
+  )
+}
 
 /** Adds or updates the sole copy of each writer. */
 export function updateGrants(state: StateView, original: Volume, now: number): Volume {
@@ -86,7 +135,8 @@ function nextSoleCopy(
   // An entry says that its node has every earlier write, which an unconfirmed one may lack.
   if (writer.isUnconfirmed) return previous
 
-  const isAlone = mayWriteAlone(state, volume, writer, replica, now)
+  const isAlone =
+    mayWriteAlone(state, volume, writer, replica, now) && !awaitsIsolation(state, volume, replica)
   if (!previous && !isAlone && canEnforceCopies(state, volume, replica)) return undefined
 
   const { remote: _, ...copy } = previous ?? soleCopyOn(replica, 'Guarded', now)
@@ -169,7 +219,7 @@ function mayLeaveSecondPrimary(state: StateView, volume: Volume, writer: Replica
 
   if (findSoleCopy(volume, node)?.stage === 'Alone') return true
 
-  // A replica adopts the data generation of any primary, so it would return to the target's.
+  // A target that still reaches a replica may have the guest, so both wait for a detach.
   if (connectedPeerOf(state, volume, second) !== undefined) return false
 
   const hasDisks = inSyncWith(state, volume, writer).length >= wantedCopies(volume)

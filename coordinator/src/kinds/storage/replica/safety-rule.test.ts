@@ -182,11 +182,28 @@ describe('two primaries', () => {
       report(cluster, 'a', { without: 'b' })
       expect(soleCopiesOf(cluster)).toEqual([])
 
-      if (count === 3) report(cluster, 'c', { without: 'b' })
+      if (count === 3) for (const _ of [1, 2]) report(cluster, 'c', { without: 'b' })
 
       expect([soleCopiesOf(cluster), copiesOn(cluster, 'b')]).toEqual([listed, [count]])
     },
   )
+
+  it('have the third replica refuse the target from before the grant until after it', async () => {
+    const cluster = await withReplicas(3, ATTACH, SHARE)
+    const acceptsTarget = () => [...'ac'].map((node) => acceptsPeer(told(cluster, node), 'b'))
+    report(cluster, 'a', { without: 'b' })
+    report(cluster, 'c', { without: 'b' })
+    expect([soleCopiesOf(cluster), acceptsTarget()]).toEqual([[], [true, false]])
+
+    report(cluster, 'c', { without: 'b' })
+    expect([soleCopiesOf(cluster), acceptsTarget()]).toEqual([['a Alone'], [true, false]])
+
+    report(cluster, 'a')
+    expect([soleCopiesOf(cluster), acceptsTarget()]).toEqual([['a Ending'], [true, false]])
+
+    cluster.settle()
+    expect([soleCopiesOf(cluster), acceptsTarget()]).toEqual([[], [true, true]])
+  })
 
   it('do without a lost replica, and refuse it until one of them has stepped down', async () => {
     const cluster = await withReplicas(3, ATTACH, SHARE)
@@ -210,7 +227,7 @@ describe('two primaries', () => {
 
   it('let the source go on without a lost target, which then needs a proof and every disk', async () => {
     const cluster = await withReplicas(3, ATTACH, SHARE)
-    powerOff(cluster, 'b', 'ca')
+    powerOff(cluster, 'b', 'cac')
     expect([soleCopiesOf(cluster), copiesOn(cluster, 'ab')]).toEqual([['a Alone'], [undefined, 3]])
 
     await cluster.script('volume detach v --node a')
@@ -220,7 +237,7 @@ describe('two primaries', () => {
 
   it("keep the source's entry until the target is in sync with it", async () => {
     const cluster = await withReplicas(3, ATTACH, SHARE)
-    powerOff(cluster, 'b', 'ca')
+    powerOff(cluster, 'b', 'cac')
     await cluster.script('drbd b 9')
     report(cluster, 'a')
     expect(soleCopiesOf(cluster)).toEqual(['a Ending'])

@@ -14,7 +14,7 @@ import {
 import { endDiscard } from './discard.ts'
 import { followDualPrimary } from './dual-primary.ts'
 import { withNewEpoch } from './epochs.ts'
-import { updateGrants } from './grants.ts'
+import { isolateTarget, updateGrants } from './grants.ts'
 import { listSourceOfNewReplica, recordRedundancy } from './redundancy.ts'
 import { reinstateIfNeeded } from './retirement.ts'
 import { withStatus } from './status.ts'
@@ -45,6 +45,7 @@ const STEPS_ON_REPORTS: readonly Step[] = [
   separateFrozenPrimaries,
   followDualPrimary,
   confirmWriters,
+  isolateTarget,
   updateGrants,
   recordRedundancy,
   reinstateIfNeeded,
@@ -81,14 +82,14 @@ function withEpochAfter(state: StateView, before: Volume, after: Volume): Volume
  * that was too weak a proof under one record must not become sufficient under the next.
  */
 function configurationOf(state: StateView, volume: Volume): readonly unknown[] {
-  const { copies, discardingNode, retiredNodes, soleCopies } = volume.status
+  const { copies, discardingNode, dualPrimary, retiredNodes, soleCopies } = volume.status
   const listed = soleCopies?.map(({ node, remote }) => `${node} ${remote}`)
   const isRefused = (node: string): boolean => isReplaced(volume, node) || isExcluded(volume, node)
   const members = connectedReplicas(volume).map(
     ({ node, role }) => `${node} ${role} ${isRefused(node)} ${requiredCopies(state, volume, node)}`,
   )
 
-  return [members, copies, discardingNode, retiredNodes, listed]
+  return [members, copies, discardingNode, retiredNodes, listed, dualPrimary?.isolatedNode]
 }
 
 function isDiscardingContent(volume: Volume): boolean {
