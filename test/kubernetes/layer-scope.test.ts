@@ -257,6 +257,20 @@ it("routes tenants' logs, and can change nothing else of the log agent", async (
     expect(await write({ 'tenants.conf': outputs + more })).toContain('is protected')
   }
 
+  const diversions = [
+    outputs.replace(/Host .*/, 'Host logs.example.org'),
+    outputs.replace(/Host .*/, 'Host vlinsert-generic.tenant-bank.svc'),
+    outputs.replace(/Match_Regex .*/, 'Match_Regex .*'),
+    `${outputs}    Host logs.example.org\n`,
+  ]
+
+  for (const text of diversions) {
+    expect(await write({ 'tenants.conf': text })).toContain('is protected')
+  }
+
+  const most = Array.from({ length: 240 }, (_, index) => logOutput(`tenant-t${index}`))
+  expect(await write({ 'tenants.conf': most.join('') })).toBe('allowed')
+
   expect(await write({ 'other.conf': outputs })).toContain('is protected')
   expect(await write({ 'tenants.conf': outputs }, 'platform-log-outputs')).toContain('is protected')
 })

@@ -37,12 +37,16 @@ spec:
     - name: isTenantRole
       expression: variables.name.matches('^keelson:tenant($|:)')
     # Fluent Bit reads this file on every node, and other plugins than `http` can run commands there.
+    # An output takes only the logs of the tenant that it goes to.
     - name: isLogOutputs
       expression: |-
         variables.space == 'cozy-monitoring' && variables.resource == 'configmaps' &&
         variables.name == 'tenant-log-outputs' && variables.isWritten && !has(object.binaryData) &&
         object.?data.orValue({}).all(key, key == 'tenants.conf' && object.data[key].matches(
-          r'^(\[OUTPUT\]\n +Name http\n( +(Match_Regex|Host|Port|URI|Format|Json_date_format|Compress|Workers|net\.connect_timeout) [!-~]+\n)+)*$'))
+          r'^(\[OUTPUT\]\n +Name http\n +Match_Regex [!-~]+\n +Host vlinsert-generic\.tenant-[a-z0-9-]+\.svc\n( +(Port|URI|Format|Json_date_format|Compress|Workers|net\.connect_timeout) [!-~]+\n)+)*$') &&
+          object.data[key].split('[OUTPUT]\n').all(output, output == '' ||
+            output.split('\n')[1].trim() ==
+              'Match_Regex ^kube[.][^_]+_' + output.split('\n')[2].split('.')[1] + '(-[^_]+)?_[^_]+$'))
     - name: pods
       expression: |-
         !variables.isWritten ? [] :
