@@ -71,10 +71,10 @@ export async function addKubeadms(root: string): Promise<void> {
   }
 }
 
-/** Runs kubeadm without its refusal of cgroup v1, and of a job that a busy machine starts late. */
+/** Runs kubeadm without its refusal of cgroup v1. */
 function kubeadmStandIn({ version }: Release): string {
   return `#!/bin/sh
-case "$*" in *'phase preflight'* | upgrade*) set -- "$@" --ignore-preflight-errors SystemVerification,CreateJob ;; esac
+case "$*" in *'phase preflight'* | upgrade*) set -- "$@" --ignore-preflight-errors SystemVerification ;; esac
 exec /srv/kubeadm-${version} "$@"
 `
 }

@@ -25,6 +25,7 @@ import type { PlatformPlan, PlatformServer } from './survey.ts'
 
 const LOG_FILE = '/var/log/keelson-kubeadm.log'
 const CHECKED_MARK = `${CONFIG}/checked`
+const TEST_JOB_ATTEMPTS = 8
 /** What all control plane nodes have in common. */
 const SHARED_KEYS = [
   'ca.crt',
@@ -107,12 +108,23 @@ export async function upgradeWithKubeadm(
   isFirst: boolean,
 ): Promise<void> {
   await writeFiles(server, kubeadmFiles(plan, server))
-  await runKubeadm(
-    server,
-    `! grep -qxF ${plan.version} ${JOINED_MARK} || exit 0
+
+  const script = `! grep -qxF ${plan.version} ${JOINED_MARK} || exit 0
     run upgrade ${isFirst ? `apply ${plan.version} --yes` : 'node'} --etcd-upgrade=false --patches ${PATCHES}
-    mark ${JOINED_MARK} ${plan.version}`,
-  )
+    mark ${JOINED_MARK} ${plan.version}`
+
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await runKubeadm(server, script)
+    } catch (error) {
+      if (attempt === TEST_JOB_ATTEMPTS || !isLateTestJob(error)) throw error
+    }
+  }
+}
+
+/** Before it changes anything, kubeadm runs a Job. 1.35 gives it 15 s, too few on a busy server. */
+function isLateTestJob(error: unknown): boolean {
+  return KeelsonError.from(error).details.some((line) => line.includes('[ERROR CreateJob]'))
 }
 
 async function createJoinSecret(first: PlatformServer): Promise<JoinSecret> {

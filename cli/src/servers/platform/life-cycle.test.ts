@@ -5,6 +5,7 @@ import { expect, it } from 'vitest'
 import type { Session } from '../../verb/index.ts'
 import { createReport } from '../host/index.ts'
 import { startKubernetesEtcd } from './etcd.ts'
+import { upgradeWithKubeadm } from './kubeadm.ts'
 import { INTERMEDIATE_RELEASES } from './pins.ts'
 import { planPlatform } from './plan.ts'
 import { leaveKubernetes } from './removal.ts'
@@ -144,6 +145,27 @@ it('a Kubernetes upgrade updates all API servers before any kubelet, and stops p
     '3: stop-pods',
     '3: restart kubelet',
   ])
+})
+
+it.each([
+  ['[ERROR CreateJob]: Job "upgrade-health-check-1" did not complete in 15s', 2, 3, 'upgraded'],
+  ['[ERROR CreateJob]: Job "upgrade-health-check-1" did not complete in 15s', 99, 8, 'failed'],
+  ['[ERROR ControlPlaneNodesReady]: there are NotReady control-planes', 1, 1, 'failed'],
+])('after "%s" %i times, kubeadm has run %i times and %s', async (line, count, runs, result) => {
+  let attempts = 0
+
+  async function run(script: string) {
+    if (!script.includes('upgrade apply') || ++attempts > count) return ''
+    throw new KeelsonError('UNKNOWN', 'exited with 1', { details: [`\t${line}`] })
+  }
+
+  const server = { ...createServers(ALL).survey('1'), host: { run } } as unknown as PlatformServer
+  const outcome = await upgradeWithKubeadm(server, plan, true).then(
+    () => 'upgraded',
+    () => 'failed',
+  )
+
+  expect([attempts, outcome]).toEqual([runs, result])
 })
 
 it('while a control plane node is down, refuses to upgrade Kubernetes or to remove any other control plane node', async () => {
