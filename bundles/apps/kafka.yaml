@@ -7,6 +7,7 @@ testStatus: Tested
 
 spec:
   external: { is: external }
+  vmAccess: { is: vmAccess }
   allowAnonymous:
     type: boolean
     description: >-
@@ -126,6 +127,18 @@ values:
     metadata: '${name}-${usesKRaft ? poolPrefix + "-controllers" : "zookeeper"}'
   readyBrokers: ${live[?(api + "/" + podSets.brokers)].?status.?readyPods.orValue(0)}
   readyMetadata: ${live[?(api + "/" + podSets.metadata)].?status.?readyPods.orValue(0)}
+  hasVmAccess: ${spec.?vmAccess.orValue(false)}
+  needsVmLogin: ${hasVmAccess && !spec.?allowAnonymous.orValue(false)}
+  needsLogin: ${needsVmLogin || (spec.external && !isOpen)}
+  # Clients connect to each broker, at the address that it advertises. A pod's name ends in its ID.
+  vmBrokers:
+    $if hasVmAccess:
+      $for pod in live[?(api + "/" + podSets.brokers)].?spec.?pods.orValue([]):
+        ${pod.metadata.name.substring(podSets.brokers.size() + 1)}: ${pod.metadata.name}
+  vmAddresses:
+    - $for id in vmBrokers:
+        - $for one in live[?("vms-" + id)].?status.?loadBalancer.?ingress.orValue([]):
+            - { broker: "${int(id)}", advertisedHost: "${one.ip}" }
   problems: ${state.?conditions.orValue([]).filter(c, c.type == "NotReady" && has(c.message))}
 
 reads:
@@ -242,6 +255,16 @@ objects:
               $if !isOpen:
                 authentication: { type: scram-sha-512 }
               configuration: { externalTrafficPolicy: Local, allocateLoadBalancerNodePorts: false }
+          # Strimzi would undo the source ranges of its own load balancers, so the app has the Services.
+          - $if hasVmAccess:
+              name: vms
+              port: 9095
+              type: internal
+              tls: ${spec.tls.?enabled.orValue(true)}
+              $if needsVmLogin:
+                authentication: { type: scram-sha-512 }
+              $if vmAddresses.size() > 0:
+                configuration: { brokers: "${vmAddresses}" }
         config:
           default.replication.factor: ${copies}
           min.insync.replicas: ${inSync}
@@ -249,7 +272,7 @@ objects:
           transaction.state.log.replication.factor: ${copies}
           transaction.state.log.min.isr: ${inSync}
           # Ends the open connections of a removed user.
-          $if spec.external && !isOpen: { connections.max.reauth.ms: 3600000 }
+          $if needsLogin: { connections.max.reauth.ms: 3600000 }
         metricsConfig: &exporter
           type: jmxPrometheusExporter
           valueFrom: { configMapKeyRef: { name: "${name}-metrics", key: config.yml } }
@@ -285,6 +308,15 @@ objects:
               $if spec.users.size() > 0:
                 annotations:
                   checksum/users: ${sha256(spec.users.map(user, user).join(" "))}
+
+  $for id, pod in vmBrokers:
+    vms-${id}:
+      apiVersion: v1
+      kind: Service
+      metadata: { name: "${name}-vms-${id}", labels: { keelson.io/vm-access: "true" } }
+      spec:
+        selector: { strimzi.io/cluster: "${name}", statefulset.kubernetes.io/pod-name: "${pod}" }
+        ports: [{ name: kafka, port: 9095 }]
 
   $if spec.users.size() > 0:
     credentials:
@@ -348,7 +380,7 @@ warnings:
       the number of KRaft controllers cannot change: set zookeeper.replicas back to ${metadataNodes}
   - $if isOpen: >-
       exposed without authentication: add users, then set allowAnonymous to false
-  - $if spec.external && !isOpen && spec.users.size() == 0: >-
+  - $if needsLogin && spec.users.size() == 0: >-
       no external client can log in: add users, or set allowAnonymous
   # Strimzi skips such changes and stays Ready.
   - $for condition in state.?conditions.orValue([]):
@@ -393,6 +425,7 @@ show:
   services:
     - ${name}-kafka-bootstrap
     - $if spec.external: ${name}-kafka-external-bootstrap
+    - $for id in vmBrokers: ["${name}-vms-${id}"]
 
 example:
   external: true

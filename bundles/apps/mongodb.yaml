@@ -20,6 +20,7 @@ spec:
   resources: { is: resources }
   resourcesPreset: { is: preset, default: t1.small }
   external: { is: external }
+  vmAccess: { is: vmAccess }
   sharding:
     {
       type: boolean,
@@ -166,6 +167,8 @@ values:
     user in spec.databases[database].roles.admin
     || user in spec.databases[database].roles.readonly))}
   failure: ${live.?cluster.?status.?message.orValue("")}
+  servers: ${live.?cluster.?status.?replsets.?rs0.?members.orValue({})}
+  primaries: ${servers.filter(pod, servers[pod].?stateStr.orValue("") == "PRIMARY")}
   sidecars:
     - $if platform.?monitoring.orValue(false):
         name: metrics
@@ -384,6 +387,20 @@ objects:
         selector: *mongos
         ports: [{ name: mongodb, port: 27017 }]
 
+  $if spec.?vmAccess.orValue(false):
+    vms:
+      apiVersion: v1
+      kind: Service
+      metadata: { name: "${name}-vms", labels: { keelson.io/vm-access: "true" } }
+      spec:
+        $if spec.sharding: { selector: *mongos }
+        # Without a primary it selects no pod, and keeps its address.
+        $if !spec.sharding:
+          selector:
+            app.kubernetes.io/instance: ${name}
+            statefulset.kubernetes.io/pod-name: '${primaries.size() > 0 ? primaries[0] : "none"}'
+        ports: [{ name: mongodb, port: 27017 }]
+
   $if platform.?monitoring.orValue(false):
     metrics:
       apiVersion: operator.victoriametrics.com/v1beta1
@@ -431,6 +448,7 @@ show:
     - $if !spec.sharding: ${name}-rs0
     - $if spec.sharding: ${name}-mongos
     - $if spec.sharding && spec.external: ${name}-external
+    - $if spec.?vmAccess.orValue(false): ${name}-vms
 
 example:
   version: v7

@@ -10,6 +10,7 @@ spec:
   resources: { is: resources }
   resourcesPreset: { is: preset, default: t1.nano }
   external: { is: external, description: Preserve the source addresses of clients. }
+  vmAccess: { is: vmAccess }
   host:
     type: string
     default: ""
@@ -102,9 +103,16 @@ objects:
         externalIPs: ${addresses}
       externalTrafficPolicy: '${spec.external ? "Local" : "Cluster"}'
       selector: ${labels}
-      ports:
+      ports: &ports
         - { name: tcp, port: 40000, targetPort: tcp, protocol: TCP }
         - { name: udp, port: 40000, targetPort: udp, protocol: UDP }
+
+  $if spec.?vmAccess.orValue(false):
+    vms:
+      apiVersion: v1
+      kind: Service
+      metadata: { name: "${name}-vms", labels: { keelson.io/vm-access: "true" } }
+      spec: { selector: "${labels}", ports: *ports }
 
   $if address != "":
     urls:
@@ -148,7 +156,9 @@ monitoring:
 show:
   secrets:
     - $if address != "": ["${name}-urls"]
-  services: ["${name}-vpn"]
+  services:
+    - ${name}-vpn
+    - $if spec.?vmAccess.orValue(false): ${name}-vms
 
 data: { stateless: true }
 
