@@ -22,6 +22,20 @@ components:
       instance:
         components: [source-controller, helm-controller]
         distribution: { version: 2.8.x, artifact: "" }
+        # The proxy and CAs of a node, which the installer copies. Go reads that directory too.
+        kustomize:
+          patches:
+            - target: { kind: Deployment, name: source-controller }
+              patch: |
+                - op: add
+                  path: /spec/template/spec/containers/0/envFrom
+                  value: [{ secretRef: { name: keelson-proxy, optional: true } }]
+                - op: add
+                  path: /spec/template/spec/containers/0/volumeMounts/-
+                  value: { name: authorities, mountPath: /etc/pki/tls/certs, readOnly: true }
+                - op: add
+                  path: /spec/template/spec/volumes/-
+                  value: { name: authorities, secret: { secretName: keelson-authorities, optional: true } }
   metallb:
     optional: true
     values:

@@ -1,14 +1,15 @@
-/** The checks of charts and images before `platform install`, with the real Helm and ctr. */
+/** The checks of charts and images before `platform install`, and their proxy, with the real Helm and ctr. */
 import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdir, readdir, rm, writeFile } from 'node:fs/promises'
-import { createServer } from 'node:http'
+import { mkdir, readdir, readFile, rm, symlink, writeFile } from 'node:fs/promises'
+import { createServer, get } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { dirname, join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { loadBundle, NO_BUNDLE_OPTIONS, selectComponents } from '@keelson/shared/bundles'
 import { KeelsonError } from '@keelson/shared/errors'
 import type { RemoteHost } from '@keelson/shared/exec'
+import { systemClock } from '@keelson/shared/runtime'
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest'
 import {
   archivedImages,
@@ -16,9 +17,11 @@ import {
   checkImages,
   createReport,
   readArtifact,
+  shareEgressWithFlux,
 } from '../../cli/src/servers/index.ts'
 import { temporaryDirectory } from '../programs/index.ts'
 import { type ChartRepository, startChartRepository } from './chart-repository.ts'
+import { startControlPlane } from './control-plane.ts'
 import { saveImage } from './node/images.ts'
 import { kubernetesProgram } from './programs.ts'
 
@@ -73,6 +76,11 @@ function configureMirror(url: string) {
   )
 }
 
+function configureProxy(variables: string) {
+  const dropIn = `[Service]\nEnvironment=${variables}\n`
+  return configure('systemd/system/containerd.service.d/proxy.conf', dropIn)
+}
+
 function pack(archive: string, program: string, directory: string) {
   const rename = ['--transform', `s,.*/,${directory}/,`]
   execFileSync('tar', ['-I', 'gzip -1', '-Pchf', path(archive), ...rename, program])
@@ -88,8 +96,10 @@ beforeAll(async () => {
 })
 
 beforeEach(async () => {
-  await rm(path('etc'), { recursive: true, force: true })
-  for (const name of ['etc', 'opt', 'run']) await mkdir(path(name), { recursive: true })
+  for (const name of ['etc', 'opt', 'run']) {
+    await rm(path(name), { recursive: true, force: true })
+    await mkdir(path(name))
+  }
 })
 
 afterAll(async () => {
@@ -170,6 +180,63 @@ it('fetches each chart, and lists the images that it renders with its values', a
     },
   ])
   expect(await readdir(path('opt'))).toEqual([])
+})
+
+it("fetches charts through containerd's proxy", async () => {
+  const asked: string[] = []
+  await using proxy = createServer(({ url = '' }, response) => {
+    asked.push(new URL(url).host)
+    get(`${repository.address}${new URL(url).pathname}`, (answer) => answer.pipe(response))
+  })
+  await once(proxy.listen(0, '127.0.0.1'), 'listening')
+  await configureProxy(`http_proxy=http://127.0.0.1:${(proxy.address() as AddressInfo).port}`)
+
+  const chart = { chart: 'operator', version: '1.0.0', namespace: 'system' }
+  const components = { first: { ...chart, address: 'https://charts.invalid' } }
+  const bundle = loadBundle('own', () => JSON.stringify({ components }))
+  const mirror = 'http://mirror.invalid'
+  const selected = selectComponents(bundle, { ...NO_BUNDLE_OPTIONS, mirror })
+  const report = createReport()
+  await checkCharts(server, await readArtifact(path('helm.tgz')), selected, report)
+
+  expect([report.problems, asked[0]]).toEqual([[], 'mirror.invalid'])
+})
+
+it("gives Flux the node's proxy and CAs, and restarts it only when they change", async () => {
+  await using kubernetes = await startControlPlane()
+  await configure('kubernetes/admin.conf', await readFile(kubernetes.kubeconfig, 'utf8'))
+  await configure('ssl/certs/ca-certificates.crt', 'the CAs\n')
+  await mkdir(path('opt/keelson-kubernetes/bin'), { recursive: true })
+  await symlink(await kubernetesProgram('kubectl'), path('opt/keelson-kubernetes/bin/kubectl'))
+
+  const terminal = { clock: systemClock, signal: AbortSignal.timeout(60_000) }
+  const session = { terminal, progress: { show: () => undefined } }
+  const share = () =>
+    shareEgressWithFlux(session as never, server as never, { serviceSubnet: '10.96.0.0/16' })
+
+  const inFlux = (...args: string[]) => kubernetes.kubectl('-n', 'cozy-fluxcd', ...args)
+
+  async function secret(name: string) {
+    const { data } = JSON.parse(await inFlux('get', 'secret', name, '-o', 'json'))
+    return Object.entries(data).map(([key, value]) => `${key}=${atob(value as string)}`)
+  }
+
+  await share()
+  expect(await secret('keelson-authorities')).toEqual(['node.crt=the CAs\n'])
+
+  await expect.poll(() => inFlux('get', 'serviceaccounts', '-o', 'name')).toContain('default')
+  await inFlux('run', 'source', '--image', 'none', '--labels', 'app=source-controller')
+  await share()
+  expect(await inFlux('get', 'pods', '-o', 'name')).toContain('pod/source')
+
+  await configureProxy('"https_proxy=http://ann:a$b@proxy.invalid:3128" NO_PROXY=.example.org')
+  await share()
+  expect(await inFlux('get', 'pods', '-o', 'name')).toBe('')
+  expect(await secret('keelson-proxy')).toEqual([
+    'HTTPS_PROXY=http://ann:a$b@proxy.invalid:3128',
+    'HTTP_PROXY=',
+    'NO_PROXY=.example.org,10.96.0.0/16,.svc',
+  ])
 })
 
 it('finds the images in the archives of OCI and of Docker', async () => {

@@ -9,6 +9,7 @@ import {
   type PlatformPlan,
   type PlatformServer,
   runKubernetesTool,
+  shareEgressWithFlux,
 } from '../../servers/index.ts'
 import type { Session } from '../../verb/index.ts'
 import { applyBundle, type BundleOptionValues, resolveBundle } from '../bundle/index.ts'
@@ -27,6 +28,8 @@ export async function applyPlatformBundle(
   plan: PlatformPlan,
   { dryRun = false, enable = [], values }: BundleChanges = {},
 ): Promise<void> {
+  if (!dryRun) await shareEgressWithFlux(session, server, plan)
+
   await applyBundle(session, 'platform', {
     ...bundleOptionsOf(plan, enable),
     kubeconfig: kubectlOn(server),

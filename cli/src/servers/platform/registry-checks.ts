@@ -10,17 +10,11 @@ import { plural } from '@keelson/shared/model'
 import { toYaml } from '../../output/index.ts'
 import { type Artifact, type NamedHost, type Report, runOn } from '../host/index.ts'
 import { imagesIn } from './images.ts'
-import { REGISTRY_HOSTS, UNITS } from './layout.ts'
+import { REGISTRY_HOSTS } from './layout.ts'
 import { KUBERNETES } from './pins.ts'
+import { CONTAINERD_ENVIRONMENT } from './remote-tools.ts'
 
 const REQUEST_SECONDS = 60
-
-/** Exports the variables of containerd's drop-ins. systemd shows none before the unit exists. */
-const CONTAINERD_ENVIRONMENT = `
-  settings() { cat ${UNITS}/containerd.service.d/*.conf 2>/dev/null | sed -n "s/^$1=-\\?//p"; }
-  for file in $(settings EnvironmentFile); do grep -hs '^[A-Za-z_]*=' "$file" || true; done >files
-  { settings Environment; cat files; } | xargs -r -n1 >variables
-  while read -r variable; do export "$variable"; done <variables`
 
 /** Reports the images that a node cannot pull. `containerd` is the archive of its programs. */
 export async function checkImages(
@@ -76,7 +70,9 @@ export async function checkCharts(
     onFailure: (cause: string) => void,
   ): Promise<string | undefined> {
     const command = `timeout ${REQUEST_SECONDS} linux-amd64/helm ${args.map(quoteShellWord).join(' ')}`
-    const script = `cd ${staged.directory}; HOME=$PWD ${command}`
+    const script = `cd ${staged.directory}
+      ${CONTAINERD_ENVIRONMENT}
+      HOME=$PWD ${command}`
 
     return runOn(server.host, script, input).catch((error) => {
       if (!isCode(error, 'UNKNOWN')) throw error
@@ -91,7 +87,10 @@ export async function checkCharts(
     const pull = ['pull', ...chartArguments(selected), '--untar', '--untardir', name]
     const pulled = await runHelm(pull, '', (cause) => {
       const problem = `cannot fetch the chart ${chart} ${version} from ${selected.place.url}`
-      report.fail(server.name, `${problem}: ${cause}; pass --mirror, or --skip-bundle`)
+      report.fail(
+        server.name,
+        `${problem}: ${cause}; set a proxy for containerd, or pass --mirror or --skip-bundle`,
+      )
     })
     if (pulled === undefined) continue
 
