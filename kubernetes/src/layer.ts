@@ -1,4 +1,5 @@
 /** Assembles and starts everything that keelson-kubernetes runs, apart from the CSI controller. */
+import { LayerServiceService } from '@keelson/shared/api'
 import type { App } from '@keelson/shared/apps'
 import { isCode } from '@keelson/shared/errors'
 import type { Channel } from '@keelson/shared/grpc'
@@ -16,7 +17,7 @@ import {
 } from './api-server/index.ts'
 import { createAppRequestHandlers, serveAppRequests } from './app-requests/index.ts'
 import type { Cluster } from './cluster/index.ts'
-import { runControllers } from './controllers/index.ts'
+import { createFailureReporter, type RunningQueues, runControllers } from './controllers/index.ts'
 import { type ExtenderState, serveScheduler } from './extender/index.ts'
 import {
   CLAIMS,
@@ -51,6 +52,7 @@ export async function startLayer(options: LayerOptions): Promise<void> {
   const { channel, cluster, connection, log, schedulerPort, signal, version } = options
   const common = { clock: systemClock, rng: systemRng, signal }
   const mirrors = new Map<string, Mirror<KubeObject>>()
+  const running: RunningQueues = new Set()
   const api = createApiServer(connection, systemRng, (kind, key) =>
     mirrors.get(collectionPath(kind))?.expect(key),
   )
@@ -84,7 +86,7 @@ export async function startLayer(options: LayerOptions): Promise<void> {
     },
     run(controllers) {
       const end = new AbortController()
-      runControllers(controllers, {
+      const queues = runControllers(controllers, {
         ...common,
         signal: AbortSignal.any([signal, end.signal]),
         onFailure(controller, key, error, failures) {
@@ -93,7 +95,12 @@ export async function startLayer(options: LayerOptions): Promise<void> {
         },
       })
 
-      return () => end.abort()
+      running.add(queues)
+
+      return () => {
+        running.delete(queues)
+        end.abort()
+      }
     },
     tell(happening) {
       const event = buildEvent(happening, systemClock.now())
@@ -103,6 +110,12 @@ export async function startLayer(options: LayerOptions): Promise<void> {
 
   const catalogue = new Map(options.apps.map((app) => [app.plural, app]))
   world.run(createAllControllers(world, version, catalogue))
+  world.run([
+    createFailureReporter(running, systemClock.now, (failures) =>
+      cluster.report(LayerServiceService.reportFailures, { failures }),
+    ),
+  ])
+
   void serveAppRequests(createAppRequestHandlers(world, catalogue), {
     ...common,
     channel,

@@ -1,7 +1,9 @@
 /** The cluster status, reboot checks and shutdowns with the Kubernetes of `platform install`. */
 import { FailureOutcome, type GetClusterStatusResponse } from '@keelson/shared/api'
+import type { CallContext } from '@keelson/shared/grpc'
 import { PLATFORM_READY_LABEL, PLATFORM_ROLE_LABEL } from '@keelson/shared/model'
 import { expect, it } from 'vitest'
+import { layerHandlers } from '../../coordinator/src/api/apps/index.ts'
 import { startCluster, type TestCluster } from './cluster.ts'
 
 function report({ call, state }: TestCluster, name: string, bootId?: string): Promise<unknown> {
@@ -62,6 +64,27 @@ it("reports Kubernetes as down while no instance of Keelson's Kubernetes layer t
 
   cluster.term().layers.accept({ offer: () => false, close: () => undefined })
   expect(await kubernetesStatus(cluster)).not.toContain('KubernetesDown')
+})
+
+it('reports a controller of the layer that has failed for 10 minutes, until it recovers', async () => {
+  await using cluster = await startCluster()
+  const context = {
+    identity: { kind: 'user', user: 'layer', role: 'kubernetes' },
+    method: '/keelson.layer.v1.LayerService/ReportFailures',
+  } as unknown as CallContext
+
+  async function findingsAfter(...seconds: number[]) {
+    const failure = { controller: 'log outputs', message: 'forbidden' }
+    const failures = seconds.map((failingSeconds) => ({ ...failure, failingSeconds }))
+    await layerHandlers(cluster.term).reportFailures!({ failures }, context)
+
+    const { status } = (await cluster.call('GetClusterStatus', {})) as GetClusterStatusResponse
+    return status!.findings.filter(({ reason }) => reason === 'KubernetesControllerFailing')
+  }
+
+  expect(await findingsAfter(599)).toEqual([])
+  expect(JSON.stringify(await findingsAfter(600))).toMatch(/log outputs is failing.*forbidden/)
+  expect(await findingsAfter()).toEqual([])
 })
 
 it("shuts the cluster down while a pod's volume is attached only if the caller can stop the pod", async () => {

@@ -7,10 +7,12 @@ import type { Term } from './term.ts'
 
 /** The list that the cluster status, the metrics and notifications share. */
 export function collectFindings(
-  { archive, controllers, dispatcher, isScraped, layers, pipeline, troubledApps, whole }: Term,
+  term: Term,
   store: StoreStatus,
   times: { readonly now: number; readonly caExpiresAt: number },
 ): readonly Finding[] {
+  const { archive, controllers, dispatcher, isScraped, layers, pipeline, whole } = term
+
   // Findings are for administrators, and a tenant's view lacks the nodes that they depend on.
   if (whole) return []
 
@@ -20,7 +22,8 @@ export function collectFindings(
     ...times,
     members,
     archive: archive?.status(),
-    troubledApps,
+    troubledApps: term.troubledApps,
+    layerFailures: term.layerFailures,
     isScraped: isScraped?.(),
     layerAbsentSince: layers.absentSince?.(),
     missingCoordinators: missing,

@@ -47,6 +47,7 @@ const CHANGES: Readonly<Partial<Record<Role, ReadonlySet<string>>>> = {
     'ReportApp',
     'ReportAppRestores',
     'ReportEviction',
+    'ReportFailures',
     'ReportPodUse',
     'ReportViolations',
     'UpdateLabels',

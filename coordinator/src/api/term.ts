@@ -14,7 +14,7 @@ import type { StateView } from '../state/index.ts'
 import type { Pipeline } from '../store/commit/index.ts'
 import type { Store } from '../store/index.ts'
 import type { AuditLog } from '../telemetry/audit/index.ts'
-import type { TroubledApp } from '../telemetry/findings/index.ts'
+import type { LayerFailure, TroubledApp } from '../telemetry/findings/index.ts'
 import type { LayerConnections } from './kubernetes-client/index.ts'
 
 /** Everything of one term. */
@@ -36,6 +36,8 @@ export interface Term {
   readonly rateLimited?: Map<string, number>
   /** By ID, as `apps/monitor.ts` last saw them. Absent on a standby. */
   readonly troubledApps?: Map<string, TroubledApp>
+  /** By controller, as the Kubernetes layer last reported them. Absent on a standby. */
+  readonly layerFailures?: Map<string, LayerFailure>
   /** Whether a monitoring system reads the metrics. Absent on a standby. */
   readonly isScraped?: (() => boolean) | undefined
   /** When it began to serve. */

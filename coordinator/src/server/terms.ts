@@ -351,6 +351,7 @@ async function startTerm(
       clock,
       rateLimited: new Map(),
       troubledApps: new Map(),
+      layerFailures: new Map(),
       isScraped: options.isScraped,
       store,
       pipeline,

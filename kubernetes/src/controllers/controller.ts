@@ -1,7 +1,7 @@
 /** The controller interface, and the loop that runs controllers. */
 import type { KeelsonError } from '@keelson/shared/errors'
 import type { Clock, Rng } from '@keelson/shared/runtime'
-import { createQueue } from './queue.ts'
+import { createQueue, type Queue } from './queue.ts'
 import { createTimeSlicer } from './time-slicing.ts'
 
 /** Reconciles the objects of one kind. */
@@ -29,12 +29,13 @@ export interface ControllerRuntime {
 /** Most keys that one controller looks at side by side. */
 const CONCURRENCY = 8
 
-/** Lets controllers work until the signal ends them. */
+/** Lets controllers work until the signal ends them. Returns their queues by name. */
 export function runControllers(
   controllers: readonly Controller[],
   { onFailure, ...common }: ControllerRuntime,
-): void {
+): ReadonlyMap<string, Queue> {
   const turns = createTimeSlicer(common.clock)
+  const queues = new Map<string, Queue>()
   for (const { follow, name, reconcile } of controllers) {
     const queue = createQueue({
       ...common,
@@ -44,6 +45,9 @@ export function runControllers(
       onFailure: (key, error, failures) => onFailure(name, key, error, failures),
     })
 
+    queues.set(name, queue)
     follow(queue.add)
   }
+
+  return queues
 }

@@ -25,6 +25,16 @@ export interface QueueOptions {
 export interface Queue {
   /** Asks for a look soon; calls before it begins are one. */
   add(key: string): void
+  /** The key whose attempts have failed for the longest time. */
+  oldestFailure(): Failure | undefined
+}
+
+/** A key whose last attempt failed. */
+export interface Failure {
+  readonly key: string
+  readonly error: KeelsonError
+  /** When the first of its consecutive attempts failed. */
+  readonly since: number
 }
 
 const RETRY = { initialMs: 500, maximumMs: 60_000 } as const
@@ -39,6 +49,7 @@ interface Entry {
 export function createQueue(options: QueueOptions): Queue {
   const { clock, concurrency, onFailure, rng, signal, turns } = options
   const entries = new Map<string, Entry>()
+  const failing = new Map<string, Failure>()
   const ready: string[] = []
   let running = 0
 
@@ -76,10 +87,13 @@ export function createQueue(options: QueueOptions): Queue {
     try {
       nextMs = await options.look(key)
       entry.failures = 0
-    } catch (error) {
+      failing.delete(key)
+    } catch (cause) {
+      const error = KeelsonError.from(cause)
+      failing.set(key, { key, error, since: failing.get(key)?.since ?? clock.now() })
       entry.failures++
       nextMs = backoffMs(entry.failures, RETRY, rng)
-      if (!signal.aborted) onFailure(key, KeelsonError.from(error), entry.failures)
+      if (!signal.aborted) onFailure(key, error, entry.failures)
     }
 
     running--
@@ -97,5 +111,5 @@ export function createQueue(options: QueueOptions): Queue {
     for (const { timer } of entries.values()) timer?.cancel()
   })
 
-  return { add }
+  return { add, oldestFailure: () => failing.values().next().value }
 }

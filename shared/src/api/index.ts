@@ -42,6 +42,7 @@ export {
   AnswerQuestionsResponse,
   AppRestore,
   AppRestoreResult,
+  ControllerFailure,
   LayerRefusal,
   LayerServiceService,
   ReportAppRequest,

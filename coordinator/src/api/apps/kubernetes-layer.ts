@@ -61,6 +61,20 @@ export function layerHandlers(current: CurrentTerm): ServiceHandlers<typeof Laye
       await term.pipeline.settled()
       return { restores: due.slice(0, RESTORES_AT_ONCE) }
     },
+
+    async reportFailures({ failures }, context) {
+      requireWriteAccess(context)
+      const { clock, layerFailures } = current()
+      const seenAt = clock.now()
+
+      layerFailures?.clear()
+
+      for (const { controller, failingSeconds, message } of failures) {
+        layerFailures?.set(controller, { message, seenAt, since: seenAt - failingSeconds * 1_000 })
+      }
+
+      return {}
+    },
   }
 }
 

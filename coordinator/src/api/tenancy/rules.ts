@@ -81,6 +81,7 @@ export const RULES: Readonly<Record<string, TenantMethodRule>> = {
   AnswerQuestions: 'closed',
   ReportApp: 'closed',
   ReportAppRestores: 'closed',
+  ReportFailures: 'closed',
 
   // Tenants below the own one.
   CreateTenant: held(guardNewTenant),

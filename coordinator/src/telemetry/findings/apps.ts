@@ -1,6 +1,6 @@
 /**
- * Reports managed apps that stay unready, or whose backups fail. They are in Kubernetes, not in the
- * cluster state.
+ * Reports managed apps that stay unready or whose backups fail, and the layer's failing controllers.
+ * They are in Kubernetes, not in the cluster state.
  */
 import { type App, BACKUPS_FAILING, type Condition } from '@keelson/shared/model'
 import { notReady, SETUP_DELAY_MS, TRANSFER_DELAY_MS } from '../../kinds/index.ts'
@@ -14,10 +14,19 @@ export interface TroubledApp {
   readonly seenAt: number
 }
 
+/** The oldest failure of one of the Kubernetes layer's controllers. */
+export interface LayerFailure {
+  readonly message: string
+  readonly since: number
+  readonly seenAt: number
+}
+
 /** A finding outlasts a restart of the layer, but not its removal. */
 const VALID_MS = 600_000
 /** Archiving fails for a moment whenever a server restarts. */
 const BACKUP_DELAY_MS = 600_000
+/** A controller fails while the operator or API server that it needs restarts. */
+const FAILURE_DELAY_MS = 600_000
 
 const COMMANDS = { command: 'keelson app show {}', commandOfMany: 'keelson app list' }
 
@@ -63,6 +72,27 @@ function unsavedApps(apps: readonly (readonly [string, TroubledApp])[]): Finding
     one: 'App {} is not being backed up',
     many: '{} apps are not being backed up',
     ...COMMANDS,
+    cases,
+  }
+}
+
+/** `failures` are by controller. */
+export function layerFindings(
+  failures: ReadonlyMap<string, LayerFailure> | undefined,
+  now: number,
+): FindingGroup {
+  const cases = [...(failures ?? [])]
+    .filter(
+      ([, { seenAt, since }]) => now - seenAt <= VALID_MS && seenAt - since >= FAILURE_DELAY_MS,
+    )
+    .map(([name, { message, since }]) => ({ subject: `controller/${name}`, message, since }))
+
+  return {
+    reason: 'KubernetesControllerFailing',
+    urgency: 'Soon',
+    one: "The Kubernetes layer's controller {} is failing",
+    many: "{} of the Kubernetes layer's controllers are failing",
+    command: 'keelson cluster status -o wide',
     cases,
   }
 }

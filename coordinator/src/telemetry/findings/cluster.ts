@@ -8,7 +8,7 @@ import {
 } from '../../kinds/index.ts'
 import type { ArchiveHealth } from '../../nodes/archive/index.ts'
 import type { StateView } from '../../state/index.ts'
-import type { TroubledApp } from './apps.ts'
+import type { LayerFailure, TroubledApp } from './apps.ts'
 import type { FindingCase } from './cases.ts'
 import type { FindingGroup } from './finding-group.ts'
 
@@ -40,6 +40,7 @@ export interface ControlPlaneStatus {
   /** What the coordinator does by itself, with why that fails. */
   readonly controllers: readonly { readonly name: string; readonly lastError: string }[]
   readonly troubledApps?: ReadonlyMap<string, TroubledApp> | undefined
+  readonly layerFailures?: ReadonlyMap<string, LayerFailure> | undefined
   /** Since when no Kubernetes layer is connected. */
   readonly layerAbsentSince?: number | undefined
   /** Records that cannot be exchanged with their nodes. */

@@ -5,7 +5,7 @@
 
 import type { Finding } from '@keelson/shared/model'
 import type { StateView } from '../../state/index.ts'
-import { appFindings } from './apps.ts'
+import { appFindings, layerFindings } from './apps.ts'
 import { archiveFindings } from './archive.ts'
 import { backupFindings } from './backups.ts'
 import { type ExplainedGroup, explainFindings } from './causes.ts'
@@ -75,6 +75,7 @@ export function findingsOf(state: StateView, around: ControlPlaneStatus): readon
     ...kubernetesFindings(state, around),
     ...backupFindings(state, around.now),
     ...appFindings(around.troubledApps, around.now),
+    layerFindings(around.layerFailures, around.now),
     ...tenantFindings(state),
     ...oldAgentFindings(state),
     drbdVersionFinding(state),

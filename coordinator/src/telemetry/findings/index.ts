@@ -1,6 +1,6 @@
 /** Findings: the list of problems that need an administrator. */
 
-export { backupFailure, type TroubledApp } from './apps.ts'
+export { backupFailure, type LayerFailure, type TroubledApp } from './apps.ts'
 export type { ControlPlaneStatus } from './cluster.ts'
 export * from './findings.ts'
 export { STORE_FULL_BYTES } from './hosts.ts'

@@ -25,3 +25,9 @@ export const appRestoreCodec = to.record<pb.AppRestore, model.AppRestore>({
   volumeUid: to.text,
   isForTenant: to.bool,
 })
+
+export const controllerFailureCodec = to.record<pb.ControllerFailure, model.ControllerFailure>({
+  controller: to.text,
+  message: to.text,
+  failingSeconds: to.number,
+})

@@ -39,3 +39,13 @@ export interface AppRestore {
   /** A tenant has asked for it, and may not create every kind. */
   readonly isForTenant: boolean
 }
+
+/** The oldest failure of a controller. */
+export interface ControllerFailure {
+  /** Name of the controller, such as "log outputs". */
+  readonly controller: string
+  /** The object and the cause. */
+  readonly message: string
+  /** How long every attempt has failed. */
+  readonly failingSeconds: number
+}

@@ -159,6 +159,26 @@ export interface AppRestore_LabelsEntry {
   value: string;
 }
 
+/** The controllers whose last attempt at some object failed. */
+export interface ReportFailuresRequest {
+  /** At most one for each controller. */
+  failures: ControllerFailure[];
+}
+
+/** The oldest failure of a controller. */
+export interface ControllerFailure {
+  /** Name of the controller, such as "log outputs". */
+  controller: string;
+  /** The object and the cause. */
+  message: string;
+  /** How long every attempt has failed. */
+  failingSeconds: number;
+}
+
+/** No fields. */
+export interface ReportFailuresResponse {
+}
+
 function createBaseAnswerQuestionsRequest(): AnswerQuestionsRequest {
   return { id: 0n, result: undefined };
 }
@@ -1649,6 +1669,234 @@ export const AppRestore_LabelsEntry: MessageFns<AppRestore_LabelsEntry> = {
   },
 };
 
+function createBaseReportFailuresRequest(): ReportFailuresRequest {
+  return { failures: [] };
+}
+
+export const ReportFailuresRequest: MessageFns<ReportFailuresRequest> = {
+  encode(message: ReportFailuresRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.failures) {
+      ControllerFailure.encode(v!, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ReportFailuresRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseReportFailuresRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.failures.push(ControllerFailure.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): ReportFailuresRequest {
+    return {
+      failures: globalThis.Array.isArray(object?.failures)
+        ? object.failures.map((e: any) => ControllerFailure.fromJSON(e))
+        : [],
+    };
+  },
+
+  toJSON(message: ReportFailuresRequest): unknown {
+    const obj: any = {};
+    if (message.failures?.length) {
+      obj.failures = message.failures.map((e) => ControllerFailure.toJSON(e));
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<ReportFailuresRequest>, I>>(base?: I): ReportFailuresRequest {
+    return ReportFailuresRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ReportFailuresRequest>, I>>(object: I): ReportFailuresRequest {
+    const message = createBaseReportFailuresRequest();
+    message.failures = object.failures?.map((e) => ControllerFailure.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseControllerFailure(): ControllerFailure {
+  return { controller: "", message: "", failingSeconds: 0 };
+}
+
+export const ControllerFailure: MessageFns<ControllerFailure> = {
+  encode(message: ControllerFailure, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.controller !== "") {
+      writer.uint32(10).string(message.controller);
+    }
+    if (message.message !== "") {
+      writer.uint32(18).string(message.message);
+    }
+    if (message.failingSeconds !== 0) {
+      writer.uint32(24).uint32(message.failingSeconds);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ControllerFailure {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseControllerFailure();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.controller = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.message = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.failingSeconds = reader.uint32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): ControllerFailure {
+    return {
+      controller: isSet(object.controller) ? globalThis.String(object.controller) : "",
+      message: isSet(object.message) ? globalThis.String(object.message) : "",
+      failingSeconds: isSet(object.failingSeconds)
+        ? globalThis.Number(object.failingSeconds)
+        : isSet(object.failing_seconds)
+        ? globalThis.Number(object.failing_seconds)
+        : 0,
+    };
+  },
+
+  toJSON(message: ControllerFailure): unknown {
+    const obj: any = {};
+    if (message.controller !== "") {
+      obj.controller = message.controller;
+    }
+    if (message.message !== "") {
+      obj.message = message.message;
+    }
+    if (message.failingSeconds !== 0) {
+      obj.failingSeconds = Math.round(message.failingSeconds);
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<ControllerFailure>, I>>(base?: I): ControllerFailure {
+    return ControllerFailure.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ControllerFailure>, I>>(object: I): ControllerFailure {
+    const message = createBaseControllerFailure();
+    message.controller = object.controller ?? "";
+    message.message = object.message ?? "";
+    message.failingSeconds = object.failingSeconds ?? 0;
+    return message;
+  },
+};
+
+function createBaseReportFailuresResponse(): ReportFailuresResponse {
+  return {};
+}
+
+export const ReportFailuresResponse: MessageFns<ReportFailuresResponse> = {
+  encode(_: ReportFailuresResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ReportFailuresResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseReportFailuresResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(_: any): ReportFailuresResponse {
+    return {};
+  },
+
+  toJSON(_: ReportFailuresResponse): unknown {
+    const obj: any = {};
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<ReportFailuresResponse>, I>>(base?: I): ReportFailuresResponse {
+    return ReportFailuresResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ReportFailuresResponse>, I>>(_: I): ReportFailuresResponse {
+    const message = createBaseReportFailuresResponse();
+    return message;
+  },
+};
+
 /** Questions of users about what only Kubernetes knows. The token needs the role `kubernetes`. */
 export type LayerServiceService = typeof LayerServiceService;
 export const LayerServiceService = {
@@ -1686,6 +1934,18 @@ export const LayerServiceService = {
       Buffer.from(ReportAppRestoresResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ReportAppRestoresResponse => ReportAppRestoresResponse.decode(value),
   },
+  /** Replaces the list of the layer's tasks that keep failing. */
+  reportFailures: {
+    path: "/keelson.layer.v1.LayerService/ReportFailures" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ReportFailuresRequest): Buffer =>
+      Buffer.from(ReportFailuresRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ReportFailuresRequest => ReportFailuresRequest.decode(value),
+    responseSerialize: (value: ReportFailuresResponse): Buffer =>
+      Buffer.from(ReportFailuresResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ReportFailuresResponse => ReportFailuresResponse.decode(value),
+  },
 } as const;
 
 export interface LayerServiceServer extends UntypedServiceImplementation {
@@ -1695,6 +1955,8 @@ export interface LayerServiceServer extends UntypedServiceImplementation {
   reportApp: handleUnaryCall<ReportAppRequest, ReportAppResponse>;
   /** Records what has become of restores of apps, and returns those that wait for the layer. */
   reportAppRestores: handleUnaryCall<ReportAppRestoresRequest, ReportAppRestoresResponse>;
+  /** Replaces the list of the layer's tasks that keep failing. */
+  reportFailures: handleUnaryCall<ReportFailuresRequest, ReportFailuresResponse>;
 }
 
 export interface LayerServiceClient extends Client {
@@ -1736,6 +1998,22 @@ export interface LayerServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ReportAppRestoresResponse) => void,
+  ): ClientUnaryCall;
+  /** Replaces the list of the layer's tasks that keep failing. */
+  reportFailures(
+    request: ReportFailuresRequest,
+    callback: (error: ServiceError | null, response: ReportFailuresResponse) => void,
+  ): ClientUnaryCall;
+  reportFailures(
+    request: ReportFailuresRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ReportFailuresResponse) => void,
+  ): ClientUnaryCall;
+  reportFailures(
+    request: ReportFailuresRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ReportFailuresResponse) => void,
   ): ClientUnaryCall;
 }
 
