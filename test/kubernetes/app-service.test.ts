@@ -113,6 +113,22 @@ it('refuses to update an app that was modified after the client read its generat
   expect(JSON.parse(changed.spec).replicas).toBe(2)
 })
 
+it('neither changes nor deletes an app whose UID is not the expected one', async () => {
+  const { app } = await admin('GetApp', { ...DB, withSpec: true })
+  const change = { ...DB, spec: app.spec, expectedGeneration: app.meta.generation }
+
+  for (const [method, request] of [
+    ['ApplyApp', change],
+    ['DeleteApp', DB],
+  ] as const) {
+    const attempt = (expectedUid: string) =>
+      admin(method, { ...request, expectedUid, dryRun: true })
+
+    await expect(attempt('another')).rejects.toThrow('is not the expected resource')
+    expect((await attempt(app.meta.uid)).app.meta.uid).toBe(app.meta.uid)
+  }
+})
+
 it('shows secrets to administrators but not viewers, and records who read them', async () => {
   const question = { ...DB, secret: 'postgres-db-credentials' }
   const { entries } = await admin('GetAppSecret', question)

@@ -1,5 +1,5 @@
 /** Prints the warnings that apply whichever command makes a call, including `apply`. */
-import type { Deletions, UpdateVirtualMachineResponse } from '@keelson/shared/api'
+import type { Deletions, Effects, UpdateVirtualMachineResponse } from '@keelson/shared/api'
 import type { Client } from './client.ts'
 
 interface DeletingResponse {
@@ -9,7 +9,7 @@ interface DeletingResponse {
   readonly warnings?: unknown
 }
 
-/** The same client, which reports side-effect deletions, and VM changes that do not apply yet. */
+/** The same client, which reports side effects, and VM changes that do not apply yet. */
 export function withWarnings(client: Client, warn: (line: string) => void): Client {
   // Some commands make a dry run before the real call.
   const shown = new Set<string>()
@@ -26,6 +26,12 @@ export function withWarnings(client: Client, warn: (line: string) => void): Clie
         if (!shown.has(subject)) warn(`this ${verb} ${subject}`)
 
         shown.add(subject)
+      }
+
+      for (const { message } of (response as { effects?: Effects }).effects?.items ?? []) {
+        if (!shown.has(message)) warn(message)
+
+        shown.add(message)
       }
 
       if (method.path.endsWith('/UpdateVirtualMachine')) {

@@ -1,6 +1,5 @@
 /** Authorizes a mutating API call and lets it submit commands as the caller. */
 import type { CallContext } from '@keelson/shared/grpc'
-import type { Deletions } from '@keelson/shared/model'
 import type { Admission, Command, CommandFields } from '../kinds/index.ts'
 import type { RequestConditions } from '../state/index.ts'
 import type { Committed } from '../store/commit/index.ts'
@@ -10,8 +9,8 @@ import type { CurrentTerm, Term } from './term.ts'
 /** A call whose commands carry conditions; see `changes/`. */
 export interface ConditionalContext extends CallContext {
   readonly conditions?: RequestConditions
-  /** Hears what the call's commands delete. */
-  readonly onDeletions?: (deletions: Deletions) => void
+  /** Hears the outcome of each of the call's commands. */
+  readonly onOutcome?: (outcome: Committed['outcome']) => void
 }
 
 /** The context of a mutating call. */
@@ -34,7 +33,7 @@ export function authorizeMutation(
 ): MutationContext {
   const actor = requireWriteAccess(context)
   const present = current()
-  const pipeline = reportingDeletions(present.pipeline, context)
+  const pipeline = reportingOutcomes(present.pipeline, context)
   const admission = stampingCaller(present.admission, context)
   return {
     actor,
@@ -43,17 +42,17 @@ export function authorizeMutation(
   }
 }
 
-function reportingDeletions(
+function reportingOutcomes(
   pipeline: Term['pipeline'],
-  { onDeletions }: ConditionalContext,
+  { onOutcome }: ConditionalContext,
 ): Term['pipeline'] {
-  if (!onDeletions) return pipeline
+  if (!onOutcome) return pipeline
 
   return {
     ...pipeline,
     async submit(command) {
       const committed = await pipeline.submit(command)
-      if (committed.outcome.deletions) onDeletions(committed.outcome.deletions)
+      onOutcome(committed.outcome)
       return committed
     },
   }

@@ -47,7 +47,7 @@ import {
   settingHandlers,
   stateFileHandlers,
 } from './cluster/index.ts'
-import { withReportedDeletions } from './deletions.ts'
+import { withReportedConsequences } from './consequences.ts'
 import { withDurableNotFound } from './durable-not-found.ts'
 import { type Health, serveHealth } from './health.ts'
 import { labelHandlers } from './labels.ts'
@@ -176,7 +176,7 @@ export function serveApi(server: Server, whole: ApiOptions): Health {
 
     const guarded = withTenantGuards(service, handlers, whole.current, (inner) =>
       withQuotaReclaim(
-        withPreconditions(service, withReportedDeletions(service, inner), current),
+        withPreconditions(service, withReportedConsequences(service, inner), current),
         current,
         options.clock,
       ),

@@ -169,14 +169,17 @@ export function createAppRequestHandlers(
       const spec = withSpec ? JSON.stringify(order.spec ?? {}) : ''
       return { app: { ...(await shown(place, order)), spec } }
     },
-    async applyApp({ dryRun, expectedGeneration, spec: text, ...named }, tenant) {
+    async applyApp({ dryRun, expectedGeneration, expectedUid, spec: text, ...named }, tenant) {
       const place = placeToChange(named, tenant)
       const { name, namespace } = named
       const warnings: string[] = []
       const spec = specIn(text)
       const before = expectedGeneration === 0n ? undefined : await orderAt(place)
+      if (before) requireUid(before, expectedUid)
+
       if (before && BigInt(before.metadata.generation ?? 0) !== expectedGeneration) {
         throw new KeelsonError('ABORTED', `${named.kind} ${name} was modified concurrently`, {
+          reason: 'generation-mismatch',
           details: ['read it again and retry the change'],
         })
       }
@@ -189,9 +192,10 @@ export function createAppRequestHandlers(
       const trial = { isDry: dryRun, onWarning }
       return { app: await shown(place, await write(place, order, trial)), warnings }
     },
-    async deleteApp({ dryRun, ...named }, tenant) {
+    async deleteApp({ dryRun, expectedUid, ...named }, tenant) {
       const place = placeToChange(named, tenant)
       const order = await orderAt(place)
+      requireUid(order, expectedUid)
       await api.remove(place.kind, order, { isDry: dryRun })
       return { app: await shown(place, order) }
     },
@@ -277,5 +281,16 @@ function notServed(plurals: readonly string[]): KeelsonError {
     {
       details: ['the Kubernetes layer installs them at startup: try again in a minute'],
     },
+  )
+}
+
+/** The write that follows names the UID too, so the API server refuses a later replacement. */
+function requireUid({ metadata: { name, uid } }: AppResource, expected: string | undefined): void {
+  if (!expected || expected === uid) return
+
+  throw new KeelsonError(
+    'FAILED_PRECONDITION',
+    `app "${name}" is not the expected resource: its UID is ${uid}`,
+    { reason: 'uid-mismatch', details: ['the name now belongs to another resource'] },
   )
 }

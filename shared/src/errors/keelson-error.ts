@@ -61,6 +61,7 @@ export type Reason =
   | 'outcome-unknown'
   | 'too-large'
   | 'uid-mismatch'
+  | 'generation-mismatch'
   | 'already-applied'
   | 'name-in-use'
 

@@ -362,12 +362,12 @@ export const getApp: Method<{ readonly kind?: string; readonly namespace?: strin
   answer: () => GetAppResponseShape,
 }
 
-export const applyApp: Method<{ readonly kind?: string; readonly namespace?: string; readonly name?: string; readonly spec?: string; readonly expectedGeneration?: number; readonly dryRun?: boolean }, ApplyAppResponse> = {
+export const applyApp: Method<{ readonly kind?: string; readonly namespace?: string; readonly name?: string; readonly spec?: string; readonly expectedGeneration?: number; readonly dryRun?: boolean; readonly expectedUid?: string }, ApplyAppResponse> = {
   path: '/keelson.v1.AppService/ApplyApp',
   answer: () => ApplyAppResponseShape,
 }
 
-export const deleteApp: Method<{ readonly kind?: string; readonly namespace?: string; readonly name?: string; readonly dryRun?: boolean }, DeleteAppResponse> = {
+export const deleteApp: Method<{ readonly kind?: string; readonly namespace?: string; readonly name?: string; readonly dryRun?: boolean; readonly expectedUid?: string }, DeleteAppResponse> = {
   path: '/keelson.v1.AppService/DeleteApp',
   answer: () => DeleteAppResponseShape,
 }
@@ -1851,6 +1851,7 @@ export interface UpdateVirtualMachineResponse {
   readonly virtualMachine?: model.VirtualMachine
   readonly placementReport?: model.PlacementReport
   readonly warning?: string
+  readonly effects?: model.Effects
 }
 
 export interface PowerVirtualMachineResponse {
@@ -1869,6 +1870,7 @@ export interface DeleteVirtualMachineResponse {
   readonly virtualMachine?: model.VirtualMachine
   readonly deletedVolumes: readonly string[]
   readonly deletions?: model.Deletions
+  readonly effects?: model.Effects
 }
 
 export interface RollbackVirtualMachineResponse {
@@ -2026,6 +2028,7 @@ export interface WatchBackupTargetsResponse {
 
 export interface DeleteBackupTargetResponse {
   readonly backupTarget?: model.BackupTarget
+  readonly effects?: model.Effects
 }
 
 export interface CreateBridgeResponse {
@@ -2279,10 +2282,12 @@ export interface WatchEventsResponse {
 
 export interface CreateFloatingIpResponse {
   readonly floatingIp?: model.FloatingIp
+  readonly effects?: model.Effects
 }
 
 export interface UpdateFloatingIpResponse {
   readonly floatingIp?: model.FloatingIp
+  readonly effects?: model.Effects
 }
 
 export interface ListFloatingIpsResponse {
@@ -2303,6 +2308,7 @@ export interface WatchFloatingIpsResponse {
 }
 
 export interface DeleteFloatingIpResponse {
+  readonly effects?: model.Effects
 }
 
 export interface CreateHardwareProfileResponse {
@@ -2404,10 +2410,12 @@ export interface DeleteSecurityGroupResponse {
 
 export interface CreateLoadBalancerResponse {
   readonly loadBalancer?: model.LoadBalancer
+  readonly effects?: model.Effects
 }
 
 export interface UpdateLoadBalancerResponse {
   readonly loadBalancer?: model.LoadBalancer
+  readonly effects?: model.Effects
 }
 
 export interface ListLoadBalancersResponse {
@@ -2429,6 +2437,7 @@ export interface WatchLoadBalancersResponse {
 
 export interface DeleteLoadBalancerResponse {
   readonly loadBalancer?: model.LoadBalancer
+  readonly effects?: model.Effects
 }
 
 export interface CreateNetworkResponse {
@@ -2454,6 +2463,7 @@ export interface WatchNetworksResponse {
 
 export interface UpdateNetworkResponse {
   readonly network?: model.Network
+  readonly effects?: model.Effects
 }
 
 export interface SetNetworkSecretsResponse {
@@ -2663,10 +2673,12 @@ export interface RefusedCall {
 
 export interface CreateRouterResponse {
   readonly router?: model.Router
+  readonly effects?: model.Effects
 }
 
 export interface UpdateRouterResponse {
   readonly router?: model.Router
+  readonly effects?: model.Effects
 }
 
 export interface ListRoutersResponse {
@@ -2688,6 +2700,7 @@ export interface WatchRoutersResponse {
 
 export interface DeleteRouterResponse {
   readonly router?: model.Router
+  readonly effects?: model.Effects
 }
 
 export interface GetSettingsResponse {
@@ -4636,6 +4649,17 @@ const UpdateVirtualMachineResponseShape: Shape = {
   virtualMachine: { maybe: () => VirtualMachineShape },
   placementReport: { maybe: () => PlacementReportShape },
   warning: { maybe: '' },
+  effects: { maybe: () => EffectsShape },
+}
+
+const EffectsShape: Shape = {
+  items: [() => EffectShape],
+}
+
+const EffectShape: Shape = {
+  subject: '',
+  message: '',
+  finding: '',
 }
 
 const PowerVirtualMachineResponseShape: Shape = {
@@ -4654,6 +4678,7 @@ const DeleteVirtualMachineResponseShape: Shape = {
   virtualMachine: { maybe: () => VirtualMachineShape },
   deletedVolumes: [''],
   deletions: { maybe: () => DeletionsShape },
+  effects: { maybe: () => EffectsShape },
 }
 
 const RollbackVirtualMachineResponseShape: Shape = {
@@ -4898,6 +4923,7 @@ const WatchBackupTargetsResponseShape: Shape = {
 
 const DeleteBackupTargetResponseShape: Shape = {
   backupTarget: { maybe: () => BackupTargetShape },
+  effects: { maybe: () => EffectsShape },
 }
 
 const CreateBridgeResponseShape: Shape = {
@@ -5440,6 +5466,7 @@ const WatchEventsResponseShape: Shape = {
 
 const CreateFloatingIpResponseShape: Shape = {
   floatingIp: { maybe: () => FloatingIpShape },
+  effects: { maybe: () => EffectsShape },
 }
 
 const FloatingIpShape: Shape = {
@@ -5459,10 +5486,12 @@ const FloatingIpStatusShape: Shape = {
   phase: { after: 'FLOATING_IP_PHASE_' },
   message: '',
   internalAddress: '',
+  internalNetwork: { maybe: '' },
 }
 
 const UpdateFloatingIpResponseShape: Shape = {
   floatingIp: { maybe: () => FloatingIpShape },
+  effects: { maybe: () => EffectsShape },
 }
 
 const ListFloatingIpsResponseShape: Shape = {
@@ -5483,6 +5512,7 @@ const WatchFloatingIpsResponseShape: Shape = {
 }
 
 const DeleteFloatingIpResponseShape: Shape = {
+  effects: { maybe: () => EffectsShape },
 }
 
 const CreateHardwareProfileResponseShape: Shape = {
@@ -5643,6 +5673,7 @@ const DeleteSecurityGroupResponseShape: Shape = {
 
 const CreateLoadBalancerResponseShape: Shape = {
   loadBalancer: { maybe: () => LoadBalancerShape },
+  effects: { maybe: () => EffectsShape },
 }
 
 const LoadBalancerShape: Shape = {
@@ -5680,6 +5711,7 @@ const LoadBalancerMachineShape: Shape = {
 
 const UpdateLoadBalancerResponseShape: Shape = {
   loadBalancer: { maybe: () => LoadBalancerShape },
+  effects: { maybe: () => EffectsShape },
 }
 
 const ListLoadBalancersResponseShape: Shape = {
@@ -5701,6 +5733,7 @@ const WatchLoadBalancersResponseShape: Shape = {
 
 const DeleteLoadBalancerResponseShape: Shape = {
   loadBalancer: { maybe: () => LoadBalancerShape },
+  effects: { maybe: () => EffectsShape },
 }
 
 const CreateNetworkResponseShape: Shape = {
@@ -5825,6 +5858,7 @@ const WatchNetworksResponseShape: Shape = {
 
 const UpdateNetworkResponseShape: Shape = {
   network: { maybe: () => NetworkShape },
+  effects: { maybe: () => EffectsShape },
 }
 
 const SetNetworkSecretsResponseShape: Shape = {
@@ -6263,6 +6297,7 @@ const RefusedCallShape: Shape = {
 
 const CreateRouterResponseShape: Shape = {
   router: { maybe: () => RouterShape },
+  effects: { maybe: () => EffectsShape },
 }
 
 const RouterShape: Shape = {
@@ -6308,6 +6343,7 @@ const RouterStatusShape: Shape = {
 
 const UpdateRouterResponseShape: Shape = {
   router: { maybe: () => RouterShape },
+  effects: { maybe: () => EffectsShape },
 }
 
 const ListRoutersResponseShape: Shape = {
@@ -6329,6 +6365,7 @@ const WatchRoutersResponseShape: Shape = {
 
 const DeleteRouterResponseShape: Shape = {
   router: { maybe: () => RouterShape },
+  effects: { maybe: () => EffectsShape },
 }
 
 const GetSettingsResponseShape: Shape = {

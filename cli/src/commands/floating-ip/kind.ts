@@ -30,6 +30,7 @@ export const floatingIpKind: Kind<FloatingIp> = {
       ['Phase', phaseOf(ip)],
       ['Message', status?.message ?? '', 'warning'],
       ['VM', spec?.virtualMachine || 'none'],
+      ['Internal network', status?.internalNetwork ?? ''],
       ['Internal address', status?.internalAddress ?? ''],
       ...lifeFields(meta, nowMs),
     ])

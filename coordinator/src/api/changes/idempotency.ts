@@ -43,6 +43,7 @@ const COMMENTS: ReadonlySet<string> = new Set([
   'deletions',
   'detachedVolumes',
   'diskPlans',
+  'effects',
   'loginWarning',
   'migrationWarning',
   'notes',

@@ -4,6 +4,7 @@
  */
 import type {
   Deletions,
+  Effects,
   HardwareProfileSpec,
   Move,
   PlacementReport,
@@ -141,6 +142,8 @@ export interface DecisionOutcome {
   readonly temporaryVolume?: Volume | undefined
   /** What a user's request deletes, now or through its operation. `decide` adds it. */
   readonly deletions?: Deletions
+  /** What a user's request does to other resources. `decide` adds it. */
+  readonly effects?: Effects
   /** The plan for draining a node or pool. */
   readonly drain?: DrainPlan
   /** The resources lost with a node. */

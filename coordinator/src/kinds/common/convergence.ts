@@ -29,6 +29,8 @@ export interface Divergence {
   readonly message: string
   /** How long this may last before it is a finding. Default: not at all. */
   readonly delayMs?: number
+  /** Only a request can end it, so the request that causes it names it among its effects. */
+  readonly isLasting?: boolean
   /** When it began, if the record says so. */
   readonly since?: number | undefined
   /** The resources whose own problems would explain this one, such as "node/n1". */

@@ -24,10 +24,12 @@ import { enforceProtection } from '../common/protection.ts'
 import type { Decisions } from '../kind.ts'
 import { enforceLimits } from '../limits/index.ts'
 import { withVmsKeptClosed } from '../networks/firewall/index.ts'
+import { withFloatingIpsBound } from '../networks/floating-ip/binding.ts'
 import { KINDS } from '../registry.ts'
 import { decideWithCopySpace } from '../storage/copy-space/index.ts'
 import { protectTemporaryVolumes } from '../vms/boot-disk/temporary-guard.ts'
 import { withDeletions } from './deletions.ts'
+import { withEffects } from './effects.ts'
 import { withFormerNames } from './former-names.ts'
 import { enforcePreconditions, withIdempotencyKey } from './request-conditions.ts'
 import { decideExpireRecords } from './retention.ts'
@@ -77,11 +79,12 @@ export function decide(state: StateView, command: Command): Decision {
   // Node reports and controller repairs concern existing resources, so quotas do not apply.
   const isRequest = stamp.actor.startsWith('user/') && command.type !== 'ReportVirtualMachine'
   const decision = isRequest
-    ? withDeletions(state, decideChecked(state, command, true))
+    ? withEffects(state, withDeletions(state, decideChecked(state, command, true)))
     : decideUnchecked(state, command)
 
   const counted = withUsageCounted(state, stamp, withVmsKeptClosed(state, decision))
-  return withIdempotencyKey(state, stamp, withFormerNames(state, stamp, counted))
+  const keyed = withIdempotencyKey(state, stamp, withFormerNames(state, stamp, counted))
+  return withFloatingIpsBound(state, keyed)
 }
 
 function decideUnchecked(state: StateView, command: Command): Decision {

@@ -49,7 +49,7 @@ export function enforcePreconditions(state: StateView, { conditions }: Stamp): v
     throw new KeelsonError(
       'ABORTED',
       `${noun} "${id}" has changed: its generation is ${meta.generation}, expected ${generation}`,
-      { details: ['read it again and retry the change'] },
+      { reason: 'generation-mismatch', details: ['read it again and retry the change'] },
     )
   }
 }

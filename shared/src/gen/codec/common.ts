@@ -40,3 +40,13 @@ export const deletionsCodec = to.record<pb.Deletions, model.Deletions>({
   volumes: to.texts,
   snapshots: to.texts,
 })
+
+export const effectCodec = to.record<pb.Effect, model.Effect>({
+  subject: to.text,
+  message: to.text,
+  finding: to.text,
+})
+
+export const effectsCodec = to.record<pb.Effects, model.Effects>({
+  items: to.list(effectCodec),
+})

@@ -17,6 +17,7 @@ export const floatingIpStatusCodec = to.record<pb.FloatingIpStatus, model.Floati
   phase: floatingIpPhaseCodec,
   message: to.text,
   internalAddress: to.text,
+  internalNetwork: to.optional(to.text),
 })
 
 export const floatingIpCodec = to.record<pb.FloatingIp, model.FloatingIp>({

@@ -82,3 +82,19 @@ export interface Deletions {
   /** Names of the volume snapshots, including those that are part of a VM snapshot. */
   readonly snapshots: readonly string[]
 }
+
+/** One consequence of a request. */
+export interface Effect {
+  /** Kind and ID of the affected resource, such as "floating-ip/shop/www". */
+  readonly subject: string
+  /** What happens, for a person. */
+  readonly message: string
+  /** Reason of the finding that follows unless another request prevents it; empty for none. */
+  readonly finding: string
+}
+
+/** What a request does to routes, and to resources that it does not name. A dry run has the same. */
+export interface Effects {
+  /** The first 100. */
+  readonly items: readonly Effect[]
+}

@@ -24,6 +24,8 @@ export interface FloatingIpStatus {
   readonly message: string
   /** The VM's address that it maps to; empty without a route. */
   readonly internalAddress: string
+  /** The only network in which it reaches its VM, until it is assigned again; absent before its first route. */
+  readonly internalNetwork?: string
 }
 
 /** An IPv4 address in an external network, which its owner keeps until it is deleted. */

@@ -179,6 +179,7 @@ export const FIELD_REFERENCES = {
   ExportVolumeRequest: {"name":"Volume"},
   FloatingAddress: {"virtualMachine":"VirtualMachine"},
   FloatingIpSpec: {"network":"Network","virtualMachine":"VirtualMachine"},
+  FloatingIpStatus: {"internalNetwork":"Network"},
   ForeignVolume: {"adoptedAs":"Volume","formerVolume":"Volume"},
   GetVmEngineRequest: {"virtualMachine":"VirtualMachine"},
   ImageCopy: {"volume":"Volume"},

@@ -13,8 +13,9 @@ export const floatingIpCheck: ConvergenceCheck<FloatingIp> = {
     const { message, phase } = floatingIpStatus(state, ip)
     if (phase !== 'Unreachable') return []
 
-    const route = routeToExternal(state, ip.spec.virtualMachine, ip.spec.network)
+    const route = routeToExternal(state, ip)
     const causes = route ? [`router/${route.router.meta.name}`] : []
-    return [{ problem: FLOATING_IP_NOT_READY, message, causes, delayMs: SETUP_DELAY_MS }]
+    const problem = FLOATING_IP_NOT_READY
+    return [{ problem, message, causes, delayMs: SETUP_DELAY_MS, isLasting: !route }]
   },
 }

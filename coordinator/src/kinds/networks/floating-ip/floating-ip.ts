@@ -12,9 +12,10 @@ import {
 } from '../../common/lookup.ts'
 import { refuseOccupied, refusePrecondition } from '../../common/refuse.ts'
 import { takePublicAddress } from '../network/external-addresses.ts'
-import { removeRouterEntries, routersOfVm } from '../network/floating-ips.ts'
+import { removeRouterEntries, routersOfVm, unbound } from '../network/floating-ips.ts'
 import { mayUseNetwork } from '../network/records.ts'
 import { externalSubnet } from '../network/routing.ts'
+import { bound } from './binding.ts'
 
 /** Reserves an address, and assigns it if the spec names a VM. */
 export function decideCreateFloatingIp(
@@ -35,7 +36,7 @@ export function decideCreateFloatingIp(
   }
 
   checkTarget(draft, ip)
-  draft.put('floatingIp', name, ip)
+  draft.put('floatingIp', name, bound(state, ip))
   draft.event('Normal', 'FloatingIpCreated', `floating-ip/${name}`, describe(ip))
   return draft.decision({ name })
 }
@@ -60,10 +61,12 @@ export function decideUpdateFloatingIp(
   const draft = createDraft(state, stamp)
   if (sameData(spec, before.spec)) return draft.decision({ name })
 
-  const ip = { ...before, meta: { ...before.meta, generation: before.meta.generation + 1 }, spec }
-  if (spec.virtualMachine !== before.spec.virtualMachine) checkTarget(draft, ip)
+  const isReassigned = spec.virtualMachine !== before.spec.virtualMachine
+  const meta = { ...before.meta, generation: before.meta.generation + 1 }
+  const ip = { meta, spec, status: isReassigned ? unbound(before.status) : before.status }
+  if (isReassigned) checkTarget(draft, ip)
 
-  draft.put('floatingIp', name, ip)
+  draft.put('floatingIp', name, bound(state, ip))
   draft.event('Normal', 'FloatingIpUpdated', `floating-ip/${name}`, describe(ip))
   return draft.decision({ name })
 }

@@ -5,12 +5,16 @@ import { routeToExternal } from '../network/nat.ts'
 import { gatewayFailure } from '../network/uplink.ts'
 
 /** The status follows the VM's current interfaces and routers. */
-export function floatingIpStatus(state: StateView, { spec, status }: FloatingIp): FloatingIpStatus {
+export function floatingIpStatus(state: StateView, ip: FloatingIp): FloatingIpStatus {
+  const { spec, status } = ip
   if (spec.virtualMachine === '') return status
 
-  const route = routeToExternal(state, spec.virtualMachine, spec.network)
+  const route = routeToExternal(state, ip)
   if (!route) {
-    const message = 'no router connects an IPv4 subnet of the VM to the external network'
+    const message = status.internalNetwork
+      ? `no router connects the VM in network ${status.internalNetwork} to the external network; to use another of its networks, unassign the address and assign it again`
+      : 'no router connects an IPv4 subnet of the VM to the external network'
+
     return { ...status, phase: 'Unreachable', message }
   }
 

@@ -10,12 +10,20 @@ import {
 } from '../../common/convergence.ts'
 import { isOnline } from '../../common/lookup.ts'
 import { bgpDivergences } from './bgp-convergence.ts'
+import { routedPrefixOf } from './routed-ranges.ts'
 
 const SETUP_FAILED: Problem = {
   reason: 'NetworkLacking',
   urgency: 'Now',
   one: 'A node cannot set up {}',
   many: 'Nodes cannot set up {} networks or routers',
+}
+
+const PREFIX_UNROUTED: Problem = {
+  reason: 'PrefixUnrouted',
+  urgency: 'Soon',
+  one: 'The IPv6 prefix of network {} is unreachable',
+  many: 'The IPv6 prefixes of {} networks are unreachable',
 }
 
 const NETWORK_NOT_READY = notReady('NetworkNotReady', 'network')
@@ -49,5 +57,20 @@ export const networkCheck: ConvergenceCheck<RecordTypes['network']> = {
   divergences: (network, state) => [
     ...setupDivergences(state, `network/${network.meta.name}`, NETWORK_NOT_READY),
     ...bgpDivergences(state, network),
+    ...unroutedPrefix(state, network),
   ],
+}
+
+/** The VMs keep their addresses from the prefix, which then lead nowhere. */
+function unroutedPrefix(state: StateView, { meta, spec }: RecordTypes['network']): Divergence[] {
+  const prefix = routedPrefixOf(spec)
+  if (prefix === undefined) return []
+
+  const { ports, router } = state.plugged.of(meta.name)
+  const exit = state.table('router').get(router)?.spec.exit?.network
+  if (ports.size === 0 || exit === spec.ipv6From) return []
+
+  const cause = exit ? 'its router leads to another network than' : 'no router connects it to'
+  const message = `${cause} ${spec.ipv6From}, so ${prefix} has no route`
+  return [{ problem: PREFIX_UNROUTED, message, delayMs: SETUP_DELAY_MS, isLasting: true }]
 }

@@ -2,8 +2,14 @@
  * Releases the floating IPs and static routes of a deleted VM, and refuses to remove an interface
  * that one forwards to.
  */
-import type { FloatingAddress, FloatingIp, VirtualMachine } from '@keelson/shared/model'
+import type {
+  FloatingAddress,
+  FloatingIp,
+  FloatingIpStatus,
+  VirtualMachine,
+} from '@keelson/shared/model'
 import { createGrouping, type Draft, type StateView } from '../../../state/index.ts'
+import { refuseOccupied } from '../../common/refuse.ts'
 import { checkFloatingIps } from './dependents.ts'
 import type { RouterRecord } from './records.ts'
 import { checkStaticRoutes, removeRoutesThrough } from './static-routes.ts'
@@ -18,8 +24,38 @@ export function routersOfVm(draft: Draft, { status }: VirtualMachine): readonly 
 export function requireFloatingIpInterfaces(draft: Draft, before: VirtualMachine): void {
   for (const router of routersOfVm(draft, before)) {
     checkFloatingIps(draft, router, before.meta.name)
+    refuseRedirectedEntries(draft, router)
     checkStaticRoutes(draft, router, before.meta.name)
   }
+}
+
+/** FAILED_PRECONDITION if a floating IP that the router keeps would lead into another network. */
+export function refuseRedirectedEntries(draft: Draft, after: RouterRecord): void {
+  const { state } = draft
+  const before = state.table('router').get(after.meta.name)
+
+  for (const { address, virtualMachine } of after.status.floatingAddresses) {
+    const isKept = before?.status.floatingAddresses.some(
+      (one) => one.address === address && one.virtualMachine === virtualMachine,
+    )
+    if (!before || !isKept) continue
+
+    const from = entryNetwork(before, state.virtualMachines.get(virtualMachine))
+    const to = entryNetwork(after, draft.get('virtualMachine', virtualMachine))
+    if (from && to && from !== to) {
+      refuseOccupied(
+        `floating IP ${address} would lead to VM "${virtualMachine}" in network "${to}" instead of "${from}"`,
+        'remove the floating IP from the router first',
+      )
+    }
+  }
+}
+
+function entryNetwork({ spec }: RouterRecord, vm: VirtualMachine | undefined): string | undefined {
+  return vm?.status.interfaces.find(
+    ({ ipAddresses, network }) =>
+      spec.networks.includes(network) && ipAddresses.some((one) => !one.includes(':')),
+  )?.network
 }
 
 /** Removes a VM's floating IPs from a router's own list. */
@@ -58,7 +94,7 @@ export function releaseFloatingIps(draft: Draft, vm: VirtualMachine): void {
     draft.put('floatingIp', meta.name, {
       meta: { ...meta, generation: meta.generation + 1 },
       spec: { ...spec, virtualMachine: '' },
-      status,
+      status: unbound(status),
     })
 
     const message = `${status.address} is unassigned: VM ${name} was deleted`
@@ -71,4 +107,18 @@ const byVm = createGrouping<FloatingIp>(({ spec }) => spec.virtualMachine)
 /** The reserved floating IPs that are assigned to a VM. */
 export function reservedIpsOf(state: StateView, vm: string): readonly FloatingIp[] {
   return byVm(state.table('floatingIp'), vm)
+}
+
+/** The reserved floating IPs of the VMs in these networks. */
+export function reservedIpsBehind(
+  state: StateView,
+  networks: readonly string[] = [],
+): readonly FloatingIp[] {
+  const ports = networks.flatMap((network) => [...state.plugged.of(network).ports.values()])
+  return [...new Set(ports.map(({ machine }) => machine))].flatMap((vm) => reservedIpsOf(state, vm))
+}
+
+/** The status of a floating IP that has left its VM. */
+export function unbound({ internalNetwork: _, ...status }: FloatingIpStatus): FloatingIpStatus {
+  return status
 }

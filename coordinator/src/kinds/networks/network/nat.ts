@@ -1,7 +1,9 @@
 /** Maps floating IPs to VM addresses, for both reserved floating IPs and the entries of routers. */
 
 import { parseCidrRange, parseIpAddress } from '@keelson/shared/ip'
+import type { FloatingIp } from '@keelson/shared/model'
 import type { StateView } from '../../../state/index.ts'
+import { reservedIpsBehind } from './floating-ips.ts'
 import type { RouterRecord } from './records.ts'
 
 /** A one-to-one NAT rule of a gateway. */
@@ -14,17 +16,19 @@ export interface NatMapping {
 /** How a VM reaches an external network. */
 export interface ExternalRoute {
   readonly router: RouterRecord
+  readonly network: string
   /** The VM's IPv4 address behind the router. */
   readonly inside: string
 }
 
-/** Only the first interface with a route counts, so no two gateways answer for one floating IP. */
+/** Only one interface counts, so no two gateways answer for one floating IP. */
 export function routeToExternal(
   state: StateView,
-  vm: string,
-  external: string,
+  { spec: { network: external, virtualMachine: vm }, status }: FloatingIp,
 ): ExternalRoute | undefined {
   for (const { network } of state.virtualMachines.get(vm)?.status.interfaces ?? []) {
+    if (network !== (status.internalNetwork ?? network)) continue
+
     const router = state.table('router').get(state.plugged.of(network).router)
     if (router?.spec.exit?.network !== external) continue
 
@@ -36,7 +40,7 @@ export function routeToExternal(
       )
 
     const inside = vmAddressIn(state, [network], vm)
-    if (hasGateway && inside !== undefined) return { router, inside }
+    if (hasGateway && inside !== undefined) return { router, network, inside }
   }
 
   return undefined
@@ -54,18 +58,14 @@ export function natMappings(state: StateView, router: RouterRecord): readonly Na
 
 function reservedMappings(state: StateView, { meta, spec }: RouterRecord): readonly NatMapping[] {
   const external = spec.exit?.network ?? ''
-  const { floatingIps } = state.plugged.of(external)
-  if (floatingIps.size === 0) return []
+  if (state.plugged.of(external).floatingIps.size === 0) return []
 
-  const ports = spec.networks.flatMap((network) => [...state.plugged.of(network).ports.values()])
-  return [...new Set(ports.map(({ machine }) => machine))].flatMap((virtualMachine) => {
-    const outside = floatingIps.get(virtualMachine)
-    if (outside === undefined) return []
+  return reservedIpsBehind(state, spec.networks).flatMap((ip) => {
+    const route = ip.spec.network === external ? routeToExternal(state, ip) : undefined
+    if (route?.router.meta.name !== meta.name) return []
 
-    const route = routeToExternal(state, virtualMachine, external)
-    return route?.router.meta.name === meta.name
-      ? { virtualMachine, outside, inside: route.inside }
-      : []
+    const { virtualMachine } = ip.spec
+    return { virtualMachine, outside: ip.status.address, inside: route.inside }
   })
 }
 

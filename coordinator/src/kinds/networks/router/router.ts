@@ -19,6 +19,7 @@ import {
   takeSubnetAddress,
   updateGatewayIpv6,
 } from '../network/external-addresses.ts'
+import { refuseRedirectedEntries } from '../network/floating-ips.ts'
 import { allocateHealthCheckAddresses } from '../network/health-checks.ts'
 import { vmAddressIn } from '../network/nat.ts'
 import {
@@ -65,6 +66,8 @@ export function decideUpdateRouter(state: StateView, command: CommandOf<'UpdateR
   const parts = layOut(draft, { name, tenant: before.meta.tenant ?? '' }, spec, before)
   const meta = { ...before.meta, generation: before.meta.generation + 1 }
   putRouter(draft, { ...before, meta, spec, ...parts })
+  refuseRedirectedEntries(draft, draft.get('router', name)!)
+
   if (before.probes) allocateHealthCheckAddresses(draft, name)
 
   connectPeers(draft, name, before.status.connectedPeers)

@@ -349,6 +349,8 @@ export interface ApplyAppRequest {
   expectedGeneration: bigint;
   /** Validate with the Kubernetes API server without storing anything. */
   dryRun: boolean;
+  /** In an update, FAILED_PRECONDITION unless the app has this meta.uid. */
+  expectedUid?: string | undefined;
 }
 
 /** The applied app. */
@@ -371,6 +373,8 @@ export interface DeleteAppRequest {
   name: string;
   /** Validate the request without changing anything. */
   dryRun: boolean;
+  /** FAILED_PRECONDITION unless the app has this meta.uid. */
+  expectedUid?: string | undefined;
 }
 
 /** The deleted app. */
@@ -1852,7 +1856,7 @@ export const GetAppResponse: MessageFns<GetAppResponse> = {
 };
 
 function createBaseApplyAppRequest(): ApplyAppRequest {
-  return { kind: "", namespace: "", name: "", spec: "", expectedGeneration: 0n, dryRun: false };
+  return { kind: "", namespace: "", name: "", spec: "", expectedGeneration: 0n, dryRun: false, expectedUid: undefined };
 }
 
 export const ApplyAppRequest: MessageFns<ApplyAppRequest> = {
@@ -1877,6 +1881,9 @@ export const ApplyAppRequest: MessageFns<ApplyAppRequest> = {
     }
     if (message.dryRun !== false) {
       writer.uint32(48).bool(message.dryRun);
+    }
+    if (message.expectedUid !== undefined) {
+      writer.uint32(58).string(message.expectedUid);
     }
     return writer;
   },
@@ -1942,6 +1949,14 @@ export const ApplyAppRequest: MessageFns<ApplyAppRequest> = {
             message.dryRun = reader.bool();
             continue;
           }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.expectedUid = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1970,6 +1985,11 @@ export const ApplyAppRequest: MessageFns<ApplyAppRequest> = {
         : isSet(object.dry_run)
         ? globalThis.Boolean(object.dry_run)
         : false,
+      expectedUid: isSet(object.expectedUid)
+        ? globalThis.String(object.expectedUid)
+        : isSet(object.expected_uid)
+        ? globalThis.String(object.expected_uid)
+        : undefined,
     };
   },
 
@@ -1993,6 +2013,9 @@ export const ApplyAppRequest: MessageFns<ApplyAppRequest> = {
     if (message.dryRun !== false) {
       obj.dryRun = message.dryRun;
     }
+    if (message.expectedUid !== undefined) {
+      obj.expectedUid = message.expectedUid;
+    }
     return obj;
   },
 
@@ -2009,6 +2032,7 @@ export const ApplyAppRequest: MessageFns<ApplyAppRequest> = {
       ? BigInt(object.expectedGeneration)
       : 0n;
     message.dryRun = object.dryRun ?? false;
+    message.expectedUid = object.expectedUid ?? undefined;
     return message;
   },
 };
@@ -2099,7 +2123,7 @@ export const ApplyAppResponse: MessageFns<ApplyAppResponse> = {
 };
 
 function createBaseDeleteAppRequest(): DeleteAppRequest {
-  return { kind: "", namespace: "", name: "", dryRun: false };
+  return { kind: "", namespace: "", name: "", dryRun: false, expectedUid: undefined };
 }
 
 export const DeleteAppRequest: MessageFns<DeleteAppRequest> = {
@@ -2115,6 +2139,9 @@ export const DeleteAppRequest: MessageFns<DeleteAppRequest> = {
     }
     if (message.dryRun !== false) {
       writer.uint32(32).bool(message.dryRun);
+    }
+    if (message.expectedUid !== undefined) {
+      writer.uint32(42).string(message.expectedUid);
     }
     return writer;
   },
@@ -2164,6 +2191,14 @@ export const DeleteAppRequest: MessageFns<DeleteAppRequest> = {
             message.dryRun = reader.bool();
             continue;
           }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.expectedUid = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2186,6 +2221,11 @@ export const DeleteAppRequest: MessageFns<DeleteAppRequest> = {
         : isSet(object.dry_run)
         ? globalThis.Boolean(object.dry_run)
         : false,
+      expectedUid: isSet(object.expectedUid)
+        ? globalThis.String(object.expectedUid)
+        : isSet(object.expected_uid)
+        ? globalThis.String(object.expected_uid)
+        : undefined,
     };
   },
 
@@ -2203,6 +2243,9 @@ export const DeleteAppRequest: MessageFns<DeleteAppRequest> = {
     if (message.dryRun !== false) {
       obj.dryRun = message.dryRun;
     }
+    if (message.expectedUid !== undefined) {
+      obj.expectedUid = message.expectedUid;
+    }
     return obj;
   },
 
@@ -2215,6 +2258,7 @@ export const DeleteAppRequest: MessageFns<DeleteAppRequest> = {
     message.namespace = object.namespace ?? "";
     message.name = object.name ?? "";
     message.dryRun = object.dryRun ?? false;
+    message.expectedUid = object.expectedUid ?? undefined;
     return message;
   },
 };

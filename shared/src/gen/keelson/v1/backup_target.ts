@@ -22,7 +22,7 @@ import {
 } from "@grpc/grpc-js";
 import { FieldMask } from "../../google/protobuf/field_mask.ts";
 import { Timestamp } from "../../google/protobuf/timestamp.ts";
-import { ObjectMeta, WatchType, watchTypeFromJSON, watchTypeToJSON } from "./common.ts";
+import { Effects, ObjectMeta, WatchType, watchTypeFromJSON, watchTypeToJSON } from "./common.ts";
 
 export const protobufPackage = "keelson.v1";
 
@@ -349,7 +349,11 @@ export interface DeleteBackupTargetRequest {
 /** The deleted resource. */
 export interface DeleteBackupTargetResponse {
   /** The backup target, while its deletion is in progress. */
-  backupTarget: BackupTarget | undefined;
+  backupTarget:
+    | BackupTarget
+    | undefined;
+  /** What else the request changes; absent if nothing. */
+  effects?: Effects | undefined;
 }
 
 function createBaseBackupTarget(): BackupTarget {
@@ -2733,13 +2737,16 @@ export const DeleteBackupTargetRequest: MessageFns<DeleteBackupTargetRequest> = 
 };
 
 function createBaseDeleteBackupTargetResponse(): DeleteBackupTargetResponse {
-  return { backupTarget: undefined };
+  return { backupTarget: undefined, effects: undefined };
 }
 
 export const DeleteBackupTargetResponse: MessageFns<DeleteBackupTargetResponse> = {
   encode(message: DeleteBackupTargetResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.backupTarget !== undefined) {
       BackupTarget.encode(message.backupTarget, writer.uint32(10).fork()).join();
+    }
+    if (message.effects !== undefined) {
+      Effects.encode(message.effects, writer.uint32(18).fork()).join();
     }
     return writer;
   },
@@ -2765,6 +2772,14 @@ export const DeleteBackupTargetResponse: MessageFns<DeleteBackupTargetResponse> 
             message.backupTarget = BackupTarget.decode(reader, reader.uint32());
             continue;
           }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.effects = Effects.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2784,6 +2799,7 @@ export const DeleteBackupTargetResponse: MessageFns<DeleteBackupTargetResponse> 
         : isSet(object.backup_target)
         ? BackupTarget.fromJSON(object.backup_target)
         : undefined,
+      effects: isSet(object.effects) ? Effects.fromJSON(object.effects) : undefined,
     };
   },
 
@@ -2791,6 +2807,9 @@ export const DeleteBackupTargetResponse: MessageFns<DeleteBackupTargetResponse> 
     const obj: any = {};
     if (message.backupTarget !== undefined) {
       obj.backupTarget = BackupTarget.toJSON(message.backupTarget);
+    }
+    if (message.effects !== undefined) {
+      obj.effects = Effects.toJSON(message.effects);
     }
     return obj;
   },
@@ -2802,6 +2821,9 @@ export const DeleteBackupTargetResponse: MessageFns<DeleteBackupTargetResponse> 
     const message = createBaseDeleteBackupTargetResponse();
     message.backupTarget = (object.backupTarget !== undefined && object.backupTarget !== null)
       ? BackupTarget.fromPartial(object.backupTarget)
+      : undefined;
+    message.effects = (object.effects !== undefined && object.effects !== null)
+      ? Effects.fromPartial(object.effects)
       : undefined;
     return message;
   },

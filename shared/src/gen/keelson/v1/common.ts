@@ -249,6 +249,22 @@ export interface Deletions {
   snapshots: string[];
 }
 
+/** What a request does to routes, and to resources that it does not name. A dry run has the same. */
+export interface Effects {
+  /** The first 100. */
+  items: Effect[];
+}
+
+/** One consequence of a request. */
+export interface Effect {
+  /** Kind and ID of the affected resource, such as "floating-ip/shop/www". */
+  subject: string;
+  /** What happens, for a person. */
+  message: string;
+  /** Reason of the finding that follows unless another request prevents it; empty for none. */
+  finding: string;
+}
+
 function createBaseObjectMeta(): ObjectMeta {
   return {
     name: "",
@@ -969,6 +985,174 @@ export const Deletions: MessageFns<Deletions> = {
     const message = createBaseDeletions();
     message.volumes = object.volumes?.map((e) => e) || [];
     message.snapshots = object.snapshots?.map((e) => e) || [];
+    return message;
+  },
+};
+
+function createBaseEffects(): Effects {
+  return { items: [] };
+}
+
+export const Effects: MessageFns<Effects> = {
+  encode(message: Effects, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.items) {
+      Effect.encode(v!, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Effects {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseEffects();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.items.push(Effect.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): Effects {
+    return { items: globalThis.Array.isArray(object?.items) ? object.items.map((e: any) => Effect.fromJSON(e)) : [] };
+  },
+
+  toJSON(message: Effects): unknown {
+    const obj: any = {};
+    if (message.items?.length) {
+      obj.items = message.items.map((e) => Effect.toJSON(e));
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<Effects>, I>>(base?: I): Effects {
+    return Effects.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<Effects>, I>>(object: I): Effects {
+    const message = createBaseEffects();
+    message.items = object.items?.map((e) => Effect.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseEffect(): Effect {
+  return { subject: "", message: "", finding: "" };
+}
+
+export const Effect: MessageFns<Effect> = {
+  encode(message: Effect, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.subject !== "") {
+      writer.uint32(10).string(message.subject);
+    }
+    if (message.message !== "") {
+      writer.uint32(18).string(message.message);
+    }
+    if (message.finding !== "") {
+      writer.uint32(26).string(message.finding);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Effect {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseEffect();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.subject = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.message = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.finding = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): Effect {
+    return {
+      subject: isSet(object.subject) ? globalThis.String(object.subject) : "",
+      message: isSet(object.message) ? globalThis.String(object.message) : "",
+      finding: isSet(object.finding) ? globalThis.String(object.finding) : "",
+    };
+  },
+
+  toJSON(message: Effect): unknown {
+    const obj: any = {};
+    if (message.subject !== "") {
+      obj.subject = message.subject;
+    }
+    if (message.message !== "") {
+      obj.message = message.message;
+    }
+    if (message.finding !== "") {
+      obj.finding = message.finding;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<Effect>, I>>(base?: I): Effect {
+    return Effect.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<Effect>, I>>(object: I): Effect {
+    const message = createBaseEffect();
+    message.subject = object.subject ?? "";
+    message.message = object.message ?? "";
+    message.finding = object.finding ?? "";
     return message;
   },
 };

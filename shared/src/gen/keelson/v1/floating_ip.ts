@@ -21,7 +21,7 @@ import {
   type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
 import { FieldMask } from "../../google/protobuf/field_mask.ts";
-import { ObjectMeta, WatchType, watchTypeFromJSON, watchTypeToJSON } from "./common.ts";
+import { Effects, ObjectMeta, WatchType, watchTypeFromJSON, watchTypeToJSON } from "./common.ts";
 
 export const protobufPackage = "keelson.v1";
 
@@ -123,6 +123,8 @@ export interface FloatingIpStatus {
   message: string;
   /** The VM's address that it maps to; empty without a route. */
   internalAddress: string;
+  /** The only network in which it reaches its VM, until it is assigned again; absent before its first route. */
+  internalNetwork?: string | undefined;
 }
 
 /** A floating IP to create. */
@@ -149,7 +151,11 @@ export interface CreateFloatingIpRequest_LabelsEntry {
 /** The floating IP. */
 export interface CreateFloatingIpResponse {
   /** The floating IP as created, or as it was if it existed with the same parameters. */
-  floatingIp: FloatingIp | undefined;
+  floatingIp:
+    | FloatingIp
+    | undefined;
+  /** What else the request changes; absent if nothing. */
+  effects?: Effects | undefined;
 }
 
 /** A floating IP to change. */
@@ -183,7 +189,11 @@ export interface UpdateFloatingIpRequest {
 /** The changed floating IP. */
 export interface UpdateFloatingIpResponse {
   /** The floating IP after the change. */
-  floatingIp: FloatingIp | undefined;
+  floatingIp:
+    | FloatingIp
+    | undefined;
+  /** What else the request changes; absent if nothing. */
+  effects?: Effects | undefined;
 }
 
 /** Filter and page of a listing. */
@@ -272,6 +282,8 @@ export interface DeleteFloatingIpRequest {
 
 /** Empty: the address is released at once. */
 export interface DeleteFloatingIpResponse {
+  /** What else the request changes; absent if nothing. */
+  effects?: Effects | undefined;
 }
 
 function createBaseFloatingIp(): FloatingIp {
@@ -487,7 +499,7 @@ export const FloatingIpSpec: MessageFns<FloatingIpSpec> = {
 };
 
 function createBaseFloatingIpStatus(): FloatingIpStatus {
-  return { address: "", phase: 0, message: "", internalAddress: "" };
+  return { address: "", phase: 0, message: "", internalAddress: "", internalNetwork: undefined };
 }
 
 export const FloatingIpStatus: MessageFns<FloatingIpStatus> = {
@@ -503,6 +515,9 @@ export const FloatingIpStatus: MessageFns<FloatingIpStatus> = {
     }
     if (message.internalAddress !== "") {
       writer.uint32(34).string(message.internalAddress);
+    }
+    if (message.internalNetwork !== undefined) {
+      writer.uint32(42).string(message.internalNetwork);
     }
     return writer;
   },
@@ -552,6 +567,14 @@ export const FloatingIpStatus: MessageFns<FloatingIpStatus> = {
             message.internalAddress = reader.string();
             continue;
           }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.internalNetwork = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -574,6 +597,11 @@ export const FloatingIpStatus: MessageFns<FloatingIpStatus> = {
         : isSet(object.internal_address)
         ? globalThis.String(object.internal_address)
         : "",
+      internalNetwork: isSet(object.internalNetwork)
+        ? globalThis.String(object.internalNetwork)
+        : isSet(object.internal_network)
+        ? globalThis.String(object.internal_network)
+        : undefined,
     };
   },
 
@@ -591,6 +619,9 @@ export const FloatingIpStatus: MessageFns<FloatingIpStatus> = {
     if (message.internalAddress !== "") {
       obj.internalAddress = message.internalAddress;
     }
+    if (message.internalNetwork !== undefined) {
+      obj.internalNetwork = message.internalNetwork;
+    }
     return obj;
   },
 
@@ -603,6 +634,7 @@ export const FloatingIpStatus: MessageFns<FloatingIpStatus> = {
     message.phase = object.phase ?? 0;
     message.message = object.message ?? "";
     message.internalAddress = object.internalAddress ?? "";
+    message.internalNetwork = object.internalNetwork ?? undefined;
     return message;
   },
 };
@@ -866,13 +898,16 @@ export const CreateFloatingIpRequest_LabelsEntry: MessageFns<CreateFloatingIpReq
 };
 
 function createBaseCreateFloatingIpResponse(): CreateFloatingIpResponse {
-  return { floatingIp: undefined };
+  return { floatingIp: undefined, effects: undefined };
 }
 
 export const CreateFloatingIpResponse: MessageFns<CreateFloatingIpResponse> = {
   encode(message: CreateFloatingIpResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.floatingIp !== undefined) {
       FloatingIp.encode(message.floatingIp, writer.uint32(10).fork()).join();
+    }
+    if (message.effects !== undefined) {
+      Effects.encode(message.effects, writer.uint32(18).fork()).join();
     }
     return writer;
   },
@@ -898,6 +933,14 @@ export const CreateFloatingIpResponse: MessageFns<CreateFloatingIpResponse> = {
             message.floatingIp = FloatingIp.decode(reader, reader.uint32());
             continue;
           }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.effects = Effects.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -917,6 +960,7 @@ export const CreateFloatingIpResponse: MessageFns<CreateFloatingIpResponse> = {
         : isSet(object.floating_ip)
         ? FloatingIp.fromJSON(object.floating_ip)
         : undefined,
+      effects: isSet(object.effects) ? Effects.fromJSON(object.effects) : undefined,
     };
   },
 
@@ -924,6 +968,9 @@ export const CreateFloatingIpResponse: MessageFns<CreateFloatingIpResponse> = {
     const obj: any = {};
     if (message.floatingIp !== undefined) {
       obj.floatingIp = FloatingIp.toJSON(message.floatingIp);
+    }
+    if (message.effects !== undefined) {
+      obj.effects = Effects.toJSON(message.effects);
     }
     return obj;
   },
@@ -935,6 +982,9 @@ export const CreateFloatingIpResponse: MessageFns<CreateFloatingIpResponse> = {
     const message = createBaseCreateFloatingIpResponse();
     message.floatingIp = (object.floatingIp !== undefined && object.floatingIp !== null)
       ? FloatingIp.fromPartial(object.floatingIp)
+      : undefined;
+    message.effects = (object.effects !== undefined && object.effects !== null)
+      ? Effects.fromPartial(object.effects)
       : undefined;
     return message;
   },
@@ -1170,13 +1220,16 @@ export const UpdateFloatingIpRequest: MessageFns<UpdateFloatingIpRequest> = {
 };
 
 function createBaseUpdateFloatingIpResponse(): UpdateFloatingIpResponse {
-  return { floatingIp: undefined };
+  return { floatingIp: undefined, effects: undefined };
 }
 
 export const UpdateFloatingIpResponse: MessageFns<UpdateFloatingIpResponse> = {
   encode(message: UpdateFloatingIpResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.floatingIp !== undefined) {
       FloatingIp.encode(message.floatingIp, writer.uint32(10).fork()).join();
+    }
+    if (message.effects !== undefined) {
+      Effects.encode(message.effects, writer.uint32(18).fork()).join();
     }
     return writer;
   },
@@ -1202,6 +1255,14 @@ export const UpdateFloatingIpResponse: MessageFns<UpdateFloatingIpResponse> = {
             message.floatingIp = FloatingIp.decode(reader, reader.uint32());
             continue;
           }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.effects = Effects.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1221,6 +1282,7 @@ export const UpdateFloatingIpResponse: MessageFns<UpdateFloatingIpResponse> = {
         : isSet(object.floating_ip)
         ? FloatingIp.fromJSON(object.floating_ip)
         : undefined,
+      effects: isSet(object.effects) ? Effects.fromJSON(object.effects) : undefined,
     };
   },
 
@@ -1228,6 +1290,9 @@ export const UpdateFloatingIpResponse: MessageFns<UpdateFloatingIpResponse> = {
     const obj: any = {};
     if (message.floatingIp !== undefined) {
       obj.floatingIp = FloatingIp.toJSON(message.floatingIp);
+    }
+    if (message.effects !== undefined) {
+      obj.effects = Effects.toJSON(message.effects);
     }
     return obj;
   },
@@ -1239,6 +1304,9 @@ export const UpdateFloatingIpResponse: MessageFns<UpdateFloatingIpResponse> = {
     const message = createBaseUpdateFloatingIpResponse();
     message.floatingIp = (object.floatingIp !== undefined && object.floatingIp !== null)
       ? FloatingIp.fromPartial(object.floatingIp)
+      : undefined;
+    message.effects = (object.effects !== undefined && object.effects !== null)
+      ? Effects.fromPartial(object.effects)
       : undefined;
     return message;
   },
@@ -2101,11 +2169,14 @@ export const DeleteFloatingIpRequest: MessageFns<DeleteFloatingIpRequest> = {
 };
 
 function createBaseDeleteFloatingIpResponse(): DeleteFloatingIpResponse {
-  return {};
+  return { effects: undefined };
 }
 
 export const DeleteFloatingIpResponse: MessageFns<DeleteFloatingIpResponse> = {
-  encode(_: DeleteFloatingIpResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: DeleteFloatingIpResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.effects !== undefined) {
+      Effects.encode(message.effects, writer.uint32(10).fork()).join();
+    }
     return writer;
   },
 
@@ -2122,6 +2193,14 @@ export const DeleteFloatingIpResponse: MessageFns<DeleteFloatingIpResponse> = {
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.effects = Effects.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2134,20 +2213,26 @@ export const DeleteFloatingIpResponse: MessageFns<DeleteFloatingIpResponse> = {
     }
   },
 
-  fromJSON(_: any): DeleteFloatingIpResponse {
-    return {};
+  fromJSON(object: any): DeleteFloatingIpResponse {
+    return { effects: isSet(object.effects) ? Effects.fromJSON(object.effects) : undefined };
   },
 
-  toJSON(_: DeleteFloatingIpResponse): unknown {
+  toJSON(message: DeleteFloatingIpResponse): unknown {
     const obj: any = {};
+    if (message.effects !== undefined) {
+      obj.effects = Effects.toJSON(message.effects);
+    }
     return obj;
   },
 
   create<I extends Exact<DeepPartial<DeleteFloatingIpResponse>, I>>(base?: I): DeleteFloatingIpResponse {
     return DeleteFloatingIpResponse.fromPartial(base ?? ({} as any));
   },
-  fromPartial<I extends Exact<DeepPartial<DeleteFloatingIpResponse>, I>>(_: I): DeleteFloatingIpResponse {
+  fromPartial<I extends Exact<DeepPartial<DeleteFloatingIpResponse>, I>>(object: I): DeleteFloatingIpResponse {
     const message = createBaseDeleteFloatingIpResponse();
+    message.effects = (object.effects !== undefined && object.effects !== null)
+      ? Effects.fromPartial(object.effects)
+      : undefined;
     return message;
   },
 };

@@ -21,7 +21,7 @@ import {
   type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
 import { FieldMask } from "../../google/protobuf/field_mask.ts";
-import { ObjectMeta, WatchType, watchTypeFromJSON, watchTypeToJSON } from "./common.ts";
+import { Effects, ObjectMeta, WatchType, watchTypeFromJSON, watchTypeToJSON } from "./common.ts";
 import { TrafficProtocol, trafficProtocolFromJSON, trafficProtocolToJSON } from "./security_group.ts";
 
 export const protobufPackage = "keelson.v1";
@@ -121,7 +121,11 @@ export interface CreateLoadBalancerRequest_LabelsEntry {
 /** The load balancer. */
 export interface CreateLoadBalancerResponse {
   /** The load balancer as created, or as it was if it existed with the same parameters. */
-  loadBalancer: LoadBalancer | undefined;
+  loadBalancer:
+    | LoadBalancer
+    | undefined;
+  /** What else the request changes; absent if nothing. */
+  effects?: Effects | undefined;
 }
 
 /** A load balancer to change. */
@@ -155,7 +159,11 @@ export interface UpdateLoadBalancerRequest {
 /** The changed load balancer. */
 export interface UpdateLoadBalancerResponse {
   /** The load balancer after the change. */
-  loadBalancer: LoadBalancer | undefined;
+  loadBalancer:
+    | LoadBalancer
+    | undefined;
+  /** What else the request changes; absent if nothing. */
+  effects?: Effects | undefined;
 }
 
 /** Filter and page of a listing. */
@@ -245,7 +253,11 @@ export interface DeleteLoadBalancerRequest {
 /** The deleted resource. */
 export interface DeleteLoadBalancerResponse {
   /** The load balancer, until all nodes have removed it. */
-  loadBalancer: LoadBalancer | undefined;
+  loadBalancer:
+    | LoadBalancer
+    | undefined;
+  /** What else the request changes; absent if nothing. */
+  effects?: Effects | undefined;
 }
 
 function createBaseLoadBalancer(): LoadBalancer {
@@ -1076,13 +1088,16 @@ export const CreateLoadBalancerRequest_LabelsEntry: MessageFns<CreateLoadBalance
 };
 
 function createBaseCreateLoadBalancerResponse(): CreateLoadBalancerResponse {
-  return { loadBalancer: undefined };
+  return { loadBalancer: undefined, effects: undefined };
 }
 
 export const CreateLoadBalancerResponse: MessageFns<CreateLoadBalancerResponse> = {
   encode(message: CreateLoadBalancerResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.loadBalancer !== undefined) {
       LoadBalancer.encode(message.loadBalancer, writer.uint32(10).fork()).join();
+    }
+    if (message.effects !== undefined) {
+      Effects.encode(message.effects, writer.uint32(18).fork()).join();
     }
     return writer;
   },
@@ -1108,6 +1123,14 @@ export const CreateLoadBalancerResponse: MessageFns<CreateLoadBalancerResponse> 
             message.loadBalancer = LoadBalancer.decode(reader, reader.uint32());
             continue;
           }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.effects = Effects.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1127,6 +1150,7 @@ export const CreateLoadBalancerResponse: MessageFns<CreateLoadBalancerResponse> 
         : isSet(object.load_balancer)
         ? LoadBalancer.fromJSON(object.load_balancer)
         : undefined,
+      effects: isSet(object.effects) ? Effects.fromJSON(object.effects) : undefined,
     };
   },
 
@@ -1134,6 +1158,9 @@ export const CreateLoadBalancerResponse: MessageFns<CreateLoadBalancerResponse> 
     const obj: any = {};
     if (message.loadBalancer !== undefined) {
       obj.loadBalancer = LoadBalancer.toJSON(message.loadBalancer);
+    }
+    if (message.effects !== undefined) {
+      obj.effects = Effects.toJSON(message.effects);
     }
     return obj;
   },
@@ -1145,6 +1172,9 @@ export const CreateLoadBalancerResponse: MessageFns<CreateLoadBalancerResponse> 
     const message = createBaseCreateLoadBalancerResponse();
     message.loadBalancer = (object.loadBalancer !== undefined && object.loadBalancer !== null)
       ? LoadBalancer.fromPartial(object.loadBalancer)
+      : undefined;
+    message.effects = (object.effects !== undefined && object.effects !== null)
+      ? Effects.fromPartial(object.effects)
       : undefined;
     return message;
   },
@@ -1380,13 +1410,16 @@ export const UpdateLoadBalancerRequest: MessageFns<UpdateLoadBalancerRequest> = 
 };
 
 function createBaseUpdateLoadBalancerResponse(): UpdateLoadBalancerResponse {
-  return { loadBalancer: undefined };
+  return { loadBalancer: undefined, effects: undefined };
 }
 
 export const UpdateLoadBalancerResponse: MessageFns<UpdateLoadBalancerResponse> = {
   encode(message: UpdateLoadBalancerResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.loadBalancer !== undefined) {
       LoadBalancer.encode(message.loadBalancer, writer.uint32(10).fork()).join();
+    }
+    if (message.effects !== undefined) {
+      Effects.encode(message.effects, writer.uint32(18).fork()).join();
     }
     return writer;
   },
@@ -1412,6 +1445,14 @@ export const UpdateLoadBalancerResponse: MessageFns<UpdateLoadBalancerResponse> 
             message.loadBalancer = LoadBalancer.decode(reader, reader.uint32());
             continue;
           }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.effects = Effects.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1431,6 +1472,7 @@ export const UpdateLoadBalancerResponse: MessageFns<UpdateLoadBalancerResponse> 
         : isSet(object.load_balancer)
         ? LoadBalancer.fromJSON(object.load_balancer)
         : undefined,
+      effects: isSet(object.effects) ? Effects.fromJSON(object.effects) : undefined,
     };
   },
 
@@ -1438,6 +1480,9 @@ export const UpdateLoadBalancerResponse: MessageFns<UpdateLoadBalancerResponse> 
     const obj: any = {};
     if (message.loadBalancer !== undefined) {
       obj.loadBalancer = LoadBalancer.toJSON(message.loadBalancer);
+    }
+    if (message.effects !== undefined) {
+      obj.effects = Effects.toJSON(message.effects);
     }
     return obj;
   },
@@ -1449,6 +1494,9 @@ export const UpdateLoadBalancerResponse: MessageFns<UpdateLoadBalancerResponse> 
     const message = createBaseUpdateLoadBalancerResponse();
     message.loadBalancer = (object.loadBalancer !== undefined && object.loadBalancer !== null)
       ? LoadBalancer.fromPartial(object.loadBalancer)
+      : undefined;
+    message.effects = (object.effects !== undefined && object.effects !== null)
+      ? Effects.fromPartial(object.effects)
       : undefined;
     return message;
   },
@@ -2311,13 +2359,16 @@ export const DeleteLoadBalancerRequest: MessageFns<DeleteLoadBalancerRequest> = 
 };
 
 function createBaseDeleteLoadBalancerResponse(): DeleteLoadBalancerResponse {
-  return { loadBalancer: undefined };
+  return { loadBalancer: undefined, effects: undefined };
 }
 
 export const DeleteLoadBalancerResponse: MessageFns<DeleteLoadBalancerResponse> = {
   encode(message: DeleteLoadBalancerResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.loadBalancer !== undefined) {
       LoadBalancer.encode(message.loadBalancer, writer.uint32(10).fork()).join();
+    }
+    if (message.effects !== undefined) {
+      Effects.encode(message.effects, writer.uint32(18).fork()).join();
     }
     return writer;
   },
@@ -2343,6 +2394,14 @@ export const DeleteLoadBalancerResponse: MessageFns<DeleteLoadBalancerResponse> 
             message.loadBalancer = LoadBalancer.decode(reader, reader.uint32());
             continue;
           }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.effects = Effects.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2362,6 +2421,7 @@ export const DeleteLoadBalancerResponse: MessageFns<DeleteLoadBalancerResponse> 
         : isSet(object.load_balancer)
         ? LoadBalancer.fromJSON(object.load_balancer)
         : undefined,
+      effects: isSet(object.effects) ? Effects.fromJSON(object.effects) : undefined,
     };
   },
 
@@ -2369,6 +2429,9 @@ export const DeleteLoadBalancerResponse: MessageFns<DeleteLoadBalancerResponse> 
     const obj: any = {};
     if (message.loadBalancer !== undefined) {
       obj.loadBalancer = LoadBalancer.toJSON(message.loadBalancer);
+    }
+    if (message.effects !== undefined) {
+      obj.effects = Effects.toJSON(message.effects);
     }
     return obj;
   },
@@ -2380,6 +2443,9 @@ export const DeleteLoadBalancerResponse: MessageFns<DeleteLoadBalancerResponse> 
     const message = createBaseDeleteLoadBalancerResponse();
     message.loadBalancer = (object.loadBalancer !== undefined && object.loadBalancer !== null)
       ? LoadBalancer.fromPartial(object.loadBalancer)
+      : undefined;
+    message.effects = (object.effects !== undefined && object.effects !== null)
+      ? Effects.fromPartial(object.effects)
       : undefined;
     return message;
   },

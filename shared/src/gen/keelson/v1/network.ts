@@ -21,7 +21,7 @@ import {
   type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
 import { FieldMask } from "../../google/protobuf/field_mask.ts";
-import { Condition, ObjectMeta, WatchType, watchTypeFromJSON, watchTypeToJSON } from "./common.ts";
+import { Condition, Effects, ObjectMeta, WatchType, watchTypeFromJSON, watchTypeToJSON } from "./common.ts";
 import { PortReading } from "./hardware.ts";
 import { TrafficProtocol, trafficProtocolFromJSON, trafficProtocolToJSON } from "./security_group.ts";
 
@@ -557,7 +557,11 @@ export interface UpdateNetworkRequest_SetLabelsEntry {
 /** The changed network. */
 export interface UpdateNetworkResponse {
   /** The network after the change. */
-  network: Network | undefined;
+  network:
+    | Network
+    | undefined;
+  /** What else the request changes; absent if nothing. */
+  effects?: Effects | undefined;
 }
 
 /** Secrets of a network. An absent field keeps the stored value, and an empty one clears it. */
@@ -4111,13 +4115,16 @@ export const UpdateNetworkRequest_SetLabelsEntry: MessageFns<UpdateNetworkReques
 };
 
 function createBaseUpdateNetworkResponse(): UpdateNetworkResponse {
-  return { network: undefined };
+  return { network: undefined, effects: undefined };
 }
 
 export const UpdateNetworkResponse: MessageFns<UpdateNetworkResponse> = {
   encode(message: UpdateNetworkResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.network !== undefined) {
       Network.encode(message.network, writer.uint32(10).fork()).join();
+    }
+    if (message.effects !== undefined) {
+      Effects.encode(message.effects, writer.uint32(18).fork()).join();
     }
     return writer;
   },
@@ -4143,6 +4150,14 @@ export const UpdateNetworkResponse: MessageFns<UpdateNetworkResponse> = {
             message.network = Network.decode(reader, reader.uint32());
             continue;
           }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.effects = Effects.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4156,13 +4171,19 @@ export const UpdateNetworkResponse: MessageFns<UpdateNetworkResponse> = {
   },
 
   fromJSON(object: any): UpdateNetworkResponse {
-    return { network: isSet(object.network) ? Network.fromJSON(object.network) : undefined };
+    return {
+      network: isSet(object.network) ? Network.fromJSON(object.network) : undefined,
+      effects: isSet(object.effects) ? Effects.fromJSON(object.effects) : undefined,
+    };
   },
 
   toJSON(message: UpdateNetworkResponse): unknown {
     const obj: any = {};
     if (message.network !== undefined) {
       obj.network = Network.toJSON(message.network);
+    }
+    if (message.effects !== undefined) {
+      obj.effects = Effects.toJSON(message.effects);
     }
     return obj;
   },
@@ -4174,6 +4195,9 @@ export const UpdateNetworkResponse: MessageFns<UpdateNetworkResponse> = {
     const message = createBaseUpdateNetworkResponse();
     message.network = (object.network !== undefined && object.network !== null)
       ? Network.fromPartial(object.network)
+      : undefined;
+    message.effects = (object.effects !== undefined && object.effects !== null)
+      ? Effects.fromPartial(object.effects)
       : undefined;
     return message;
   },

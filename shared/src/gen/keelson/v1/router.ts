@@ -21,7 +21,7 @@ import {
   type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
 import { FieldMask } from "../../google/protobuf/field_mask.ts";
-import { ObjectMeta, WatchType, watchTypeFromJSON, watchTypeToJSON } from "./common.ts";
+import { Effects, ObjectMeta, WatchType, watchTypeFromJSON, watchTypeToJSON } from "./common.ts";
 import { NetworkPhase, networkPhaseFromJSON, networkPhaseToJSON, Route } from "./network.ts";
 
 export const protobufPackage = "keelson.v1";
@@ -147,7 +147,11 @@ export interface CreateRouterRequest_LabelsEntry {
 /** The router. */
 export interface CreateRouterResponse {
   /** The router as created, or as it was if it existed with the same parameters. */
-  router: Router | undefined;
+  router:
+    | Router
+    | undefined;
+  /** What else the request changes; absent if nothing. */
+  effects?: Effects | undefined;
 }
 
 /** A router to change. */
@@ -181,7 +185,11 @@ export interface UpdateRouterRequest {
 /** The changed router. */
 export interface UpdateRouterResponse {
   /** The router after the change. */
-  router: Router | undefined;
+  router:
+    | Router
+    | undefined;
+  /** What else the request changes; absent if nothing. */
+  effects?: Effects | undefined;
 }
 
 /** Filter and page of a listing. */
@@ -271,7 +279,11 @@ export interface DeleteRouterRequest {
 /** The deleted resource. */
 export interface DeleteRouterResponse {
   /** The router, until all nodes have removed it. */
-  router: Router | undefined;
+  router:
+    | Router
+    | undefined;
+  /** What else the request changes; absent if nothing. */
+  effects?: Effects | undefined;
 }
 
 function createBaseRouter(): Router {
@@ -1279,13 +1291,16 @@ export const CreateRouterRequest_LabelsEntry: MessageFns<CreateRouterRequest_Lab
 };
 
 function createBaseCreateRouterResponse(): CreateRouterResponse {
-  return { router: undefined };
+  return { router: undefined, effects: undefined };
 }
 
 export const CreateRouterResponse: MessageFns<CreateRouterResponse> = {
   encode(message: CreateRouterResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.router !== undefined) {
       Router.encode(message.router, writer.uint32(10).fork()).join();
+    }
+    if (message.effects !== undefined) {
+      Effects.encode(message.effects, writer.uint32(18).fork()).join();
     }
     return writer;
   },
@@ -1311,6 +1326,14 @@ export const CreateRouterResponse: MessageFns<CreateRouterResponse> = {
             message.router = Router.decode(reader, reader.uint32());
             continue;
           }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.effects = Effects.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1324,13 +1347,19 @@ export const CreateRouterResponse: MessageFns<CreateRouterResponse> = {
   },
 
   fromJSON(object: any): CreateRouterResponse {
-    return { router: isSet(object.router) ? Router.fromJSON(object.router) : undefined };
+    return {
+      router: isSet(object.router) ? Router.fromJSON(object.router) : undefined,
+      effects: isSet(object.effects) ? Effects.fromJSON(object.effects) : undefined,
+    };
   },
 
   toJSON(message: CreateRouterResponse): unknown {
     const obj: any = {};
     if (message.router !== undefined) {
       obj.router = Router.toJSON(message.router);
+    }
+    if (message.effects !== undefined) {
+      obj.effects = Effects.toJSON(message.effects);
     }
     return obj;
   },
@@ -1342,6 +1371,9 @@ export const CreateRouterResponse: MessageFns<CreateRouterResponse> = {
     const message = createBaseCreateRouterResponse();
     message.router = (object.router !== undefined && object.router !== null)
       ? Router.fromPartial(object.router)
+      : undefined;
+    message.effects = (object.effects !== undefined && object.effects !== null)
+      ? Effects.fromPartial(object.effects)
       : undefined;
     return message;
   },
@@ -1577,13 +1609,16 @@ export const UpdateRouterRequest: MessageFns<UpdateRouterRequest> = {
 };
 
 function createBaseUpdateRouterResponse(): UpdateRouterResponse {
-  return { router: undefined };
+  return { router: undefined, effects: undefined };
 }
 
 export const UpdateRouterResponse: MessageFns<UpdateRouterResponse> = {
   encode(message: UpdateRouterResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.router !== undefined) {
       Router.encode(message.router, writer.uint32(10).fork()).join();
+    }
+    if (message.effects !== undefined) {
+      Effects.encode(message.effects, writer.uint32(18).fork()).join();
     }
     return writer;
   },
@@ -1609,6 +1644,14 @@ export const UpdateRouterResponse: MessageFns<UpdateRouterResponse> = {
             message.router = Router.decode(reader, reader.uint32());
             continue;
           }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.effects = Effects.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1622,13 +1665,19 @@ export const UpdateRouterResponse: MessageFns<UpdateRouterResponse> = {
   },
 
   fromJSON(object: any): UpdateRouterResponse {
-    return { router: isSet(object.router) ? Router.fromJSON(object.router) : undefined };
+    return {
+      router: isSet(object.router) ? Router.fromJSON(object.router) : undefined,
+      effects: isSet(object.effects) ? Effects.fromJSON(object.effects) : undefined,
+    };
   },
 
   toJSON(message: UpdateRouterResponse): unknown {
     const obj: any = {};
     if (message.router !== undefined) {
       obj.router = Router.toJSON(message.router);
+    }
+    if (message.effects !== undefined) {
+      obj.effects = Effects.toJSON(message.effects);
     }
     return obj;
   },
@@ -1640,6 +1689,9 @@ export const UpdateRouterResponse: MessageFns<UpdateRouterResponse> = {
     const message = createBaseUpdateRouterResponse();
     message.router = (object.router !== undefined && object.router !== null)
       ? Router.fromPartial(object.router)
+      : undefined;
+    message.effects = (object.effects !== undefined && object.effects !== null)
+      ? Effects.fromPartial(object.effects)
       : undefined;
     return message;
   },
@@ -2488,13 +2540,16 @@ export const DeleteRouterRequest: MessageFns<DeleteRouterRequest> = {
 };
 
 function createBaseDeleteRouterResponse(): DeleteRouterResponse {
-  return { router: undefined };
+  return { router: undefined, effects: undefined };
 }
 
 export const DeleteRouterResponse: MessageFns<DeleteRouterResponse> = {
   encode(message: DeleteRouterResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.router !== undefined) {
       Router.encode(message.router, writer.uint32(10).fork()).join();
+    }
+    if (message.effects !== undefined) {
+      Effects.encode(message.effects, writer.uint32(18).fork()).join();
     }
     return writer;
   },
@@ -2520,6 +2575,14 @@ export const DeleteRouterResponse: MessageFns<DeleteRouterResponse> = {
             message.router = Router.decode(reader, reader.uint32());
             continue;
           }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.effects = Effects.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2533,13 +2596,19 @@ export const DeleteRouterResponse: MessageFns<DeleteRouterResponse> = {
   },
 
   fromJSON(object: any): DeleteRouterResponse {
-    return { router: isSet(object.router) ? Router.fromJSON(object.router) : undefined };
+    return {
+      router: isSet(object.router) ? Router.fromJSON(object.router) : undefined,
+      effects: isSet(object.effects) ? Effects.fromJSON(object.effects) : undefined,
+    };
   },
 
   toJSON(message: DeleteRouterResponse): unknown {
     const obj: any = {};
     if (message.router !== undefined) {
       obj.router = Router.toJSON(message.router);
+    }
+    if (message.effects !== undefined) {
+      obj.effects = Effects.toJSON(message.effects);
     }
     return obj;
   },
@@ -2551,6 +2620,9 @@ export const DeleteRouterResponse: MessageFns<DeleteRouterResponse> = {
     const message = createBaseDeleteRouterResponse();
     message.router = (object.router !== undefined && object.router !== null)
       ? Router.fromPartial(object.router)
+      : undefined;
+    message.effects = (object.effects !== undefined && object.effects !== null)
+      ? Effects.fromPartial(object.effects)
       : undefined;
     return message;
   },

@@ -25,6 +25,7 @@ import { Timestamp } from "../../google/protobuf/timestamp.ts";
 import {
   Condition,
   Deletions,
+  Effects,
   KubernetesObject,
   ObjectMeta,
   WatchType,
@@ -1173,7 +1174,11 @@ export interface UpdateVirtualMachineResponse {
     | PlacementReport
     | undefined;
   /** Why a part of the change does not take effect yet, such as new SSH keys; one cause per line. */
-  warning?: string | undefined;
+  warning?:
+    | string
+    | undefined;
+  /** What else the request changes; absent if nothing. */
+  effects?: Effects | undefined;
 }
 
 /** A guest to start or to stop. */
@@ -1279,7 +1284,11 @@ export interface DeleteVirtualMachineResponse {
   /** Names of the volumes deleted with the VM. */
   deletedVolumes: string[];
   /** What the request deletes; absent if nothing. */
-  deletions?: Deletions | undefined;
+  deletions?:
+    | Deletions
+    | undefined;
+  /** What else the request changes; absent if nothing. */
+  effects?: Effects | undefined;
 }
 
 /** A status report for a VM. */
@@ -7143,7 +7152,7 @@ export const UpdateVirtualMachineRequest_SetLabelsEntry: MessageFns<UpdateVirtua
 };
 
 function createBaseUpdateVirtualMachineResponse(): UpdateVirtualMachineResponse {
-  return { virtualMachine: undefined, placementReport: undefined, warning: undefined };
+  return { virtualMachine: undefined, placementReport: undefined, warning: undefined, effects: undefined };
 }
 
 export const UpdateVirtualMachineResponse: MessageFns<UpdateVirtualMachineResponse> = {
@@ -7156,6 +7165,9 @@ export const UpdateVirtualMachineResponse: MessageFns<UpdateVirtualMachineRespon
     }
     if (message.warning !== undefined) {
       writer.uint32(26).string(message.warning);
+    }
+    if (message.effects !== undefined) {
+      Effects.encode(message.effects, writer.uint32(34).fork()).join();
     }
     return writer;
   },
@@ -7197,6 +7209,14 @@ export const UpdateVirtualMachineResponse: MessageFns<UpdateVirtualMachineRespon
             message.warning = reader.string();
             continue;
           }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.effects = Effects.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -7222,6 +7242,7 @@ export const UpdateVirtualMachineResponse: MessageFns<UpdateVirtualMachineRespon
         ? PlacementReport.fromJSON(object.placement_report)
         : undefined,
       warning: isSet(object.warning) ? globalThis.String(object.warning) : undefined,
+      effects: isSet(object.effects) ? Effects.fromJSON(object.effects) : undefined,
     };
   },
 
@@ -7235,6 +7256,9 @@ export const UpdateVirtualMachineResponse: MessageFns<UpdateVirtualMachineRespon
     }
     if (message.warning !== undefined) {
       obj.warning = message.warning;
+    }
+    if (message.effects !== undefined) {
+      obj.effects = Effects.toJSON(message.effects);
     }
     return obj;
   },
@@ -7251,6 +7275,9 @@ export const UpdateVirtualMachineResponse: MessageFns<UpdateVirtualMachineRespon
       ? PlacementReport.fromPartial(object.placementReport)
       : undefined;
     message.warning = object.warning ?? undefined;
+    message.effects = (object.effects !== undefined && object.effects !== null)
+      ? Effects.fromPartial(object.effects)
+      : undefined;
     return message;
   },
 };
@@ -8014,7 +8041,7 @@ export const DeleteVirtualMachineRequest: MessageFns<DeleteVirtualMachineRequest
 };
 
 function createBaseDeleteVirtualMachineResponse(): DeleteVirtualMachineResponse {
-  return { virtualMachine: undefined, deletedVolumes: [], deletions: undefined };
+  return { virtualMachine: undefined, deletedVolumes: [], deletions: undefined, effects: undefined };
 }
 
 export const DeleteVirtualMachineResponse: MessageFns<DeleteVirtualMachineResponse> = {
@@ -8027,6 +8054,9 @@ export const DeleteVirtualMachineResponse: MessageFns<DeleteVirtualMachineRespon
     }
     if (message.deletions !== undefined) {
       Deletions.encode(message.deletions, writer.uint32(26).fork()).join();
+    }
+    if (message.effects !== undefined) {
+      Effects.encode(message.effects, writer.uint32(34).fork()).join();
     }
     return writer;
   },
@@ -8068,6 +8098,14 @@ export const DeleteVirtualMachineResponse: MessageFns<DeleteVirtualMachineRespon
             message.deletions = Deletions.decode(reader, reader.uint32());
             continue;
           }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.effects = Effects.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -8093,6 +8131,7 @@ export const DeleteVirtualMachineResponse: MessageFns<DeleteVirtualMachineRespon
         ? object.deleted_volumes.map((e: any) => globalThis.String(e))
         : [],
       deletions: isSet(object.deletions) ? Deletions.fromJSON(object.deletions) : undefined,
+      effects: isSet(object.effects) ? Effects.fromJSON(object.effects) : undefined,
     };
   },
 
@@ -8106,6 +8145,9 @@ export const DeleteVirtualMachineResponse: MessageFns<DeleteVirtualMachineRespon
     }
     if (message.deletions !== undefined) {
       obj.deletions = Deletions.toJSON(message.deletions);
+    }
+    if (message.effects !== undefined) {
+      obj.effects = Effects.toJSON(message.effects);
     }
     return obj;
   },
@@ -8121,6 +8163,9 @@ export const DeleteVirtualMachineResponse: MessageFns<DeleteVirtualMachineRespon
     message.deletedVolumes = object.deletedVolumes?.map((e) => e) || [];
     message.deletions = (object.deletions !== undefined && object.deletions !== null)
       ? Deletions.fromPartial(object.deletions)
+      : undefined;
+    message.effects = (object.effects !== undefined && object.effects !== null)
+      ? Effects.fromPartial(object.effects)
       : undefined;
     return message;
   },

@@ -1,0 +1,144 @@
+/** A request names its effects on other resources, and the nodes and findings bear that out. */
+import type { Effects } from '@keelson/shared/api'
+import { presentSpecs } from '@keelson/shared/node-items'
+import { afterEach, beforeEach, expect, it } from 'vitest'
+import { type BackupCluster, startBackupCluster } from './backup-cluster.ts'
+import { EXTERNAL, network, vm } from './examples.ts'
+
+const PREFIX = '2001:db8:100::/64'
+const ADDRESS = '198.51.100.9'
+const OUT = {
+  ...EXTERNAL,
+  subnets: [
+    { cidr: '192.0.2.0/24', gateway: '192.0.2.1' },
+    { cidr: '2001:db8::/64', gateway: '2001:db8::1' },
+  ],
+  routedRanges: ['2001:db8:100::/48', '198.51.100.0/24'],
+}
+
+const NICS = {
+  front: { name: 'eth0', network: 'front', ipAddresses: [] },
+  admin: { name: 'eth1', network: 'admin', ipAddresses: [] },
+}
+
+const WWW = { name: 'www', spec: { network: 'out', address: ADDRESS, virtualMachine: 'web' } }
+
+const edge = (exit: object, networks = ['front', 'admin']) => ({
+  name: 'edge',
+  spec: { networks, exit: { network: 'out', ...exit } },
+})
+
+const webWith = (...interfaces: object[]) => ({
+  name: 'web',
+  updateMask: 'interfaces',
+  specPatch: { interfaces },
+})
+
+let cluster: BackupCluster
+
+beforeEach(async () => {
+  cluster = await startBackupCluster()
+  const { call } = cluster
+  await call('CreateNetwork', { name: 'out', spec: OUT })
+  await call('CreateNetwork', network('second', '203.0.113', { ...EXTERNAL, physicalNetwork: 'b' }))
+  await call('CreateNetwork', network('front', '10.1.0', { ipv6From: 'out' }))
+  await call('CreateNetwork', network('admin', '10.2.0'))
+  await call('CreateVirtualMachine', vm('web', { interfaces: [NICS.front, NICS.admin] }))
+})
+afterEach(() => cluster[Symbol.asyncDispose]())
+
+/** Makes the request after its dry run, which must have the same effects. */
+async function effectsOf(method: string, request: object) {
+  const ask = async (dryRun: boolean) =>
+    ((await cluster.call(method, { ...request, dryRun })) as { effects?: Effects }).effects?.items
+
+  const predicted = await ask(true)
+  expect(await ask(false)).toEqual(predicted)
+  return predicted?.map(({ finding, message, subject }) => `${subject} ${finding || message}`) ?? []
+}
+
+/** The networks to which the gateways translate floating IPs. */
+async function exposed() {
+  await cluster.wait(2)
+  return cluster.agents.flatMap(({ desired, node }) =>
+    [...presentSpecs('router', desired()?.items ?? []).values()]
+      .flatMap(({ exit }) => (exit?.node === node ? exit.floating : []))
+      .map(({ inside }) => (inside.startsWith('10.1.') ? 'front' : 'admin')),
+  )
+}
+
+async function reasons() {
+  await cluster.wait(130)
+  return (await cluster.findings()).map(({ reason }) => reason)
+}
+
+it('a router names the routes and addresses that it gains and loses', async () => {
+  expect(await effectsOf('CreateRouter', edge({}))).toEqual([
+    expect.stringContaining(`network/out The upstream router needs a route to ${PREFIX} via`),
+  ])
+  expect(await effectsOf('CreateFloatingIp', WWW)).toEqual([
+    expect.stringContaining(`needs a route to ${ADDRESS}/32 via 192.0.2.`),
+  ])
+  expect(await effectsOf('UpdateRouter', edge({}))).toEqual([])
+  expect(await reasons()).not.toContain('PrefixUnrouted')
+
+  expect(await effectsOf('UpdateRouter', edge({ network: 'second' }))).toEqual([
+    'network/front PrefixUnrouted',
+    'floating-ip/www FloatingIpNotReady',
+    expect.stringContaining(`no longer needs the route to ${ADDRESS}/32`),
+    expect.stringContaining(`no longer needs the route to ${PREFIX}`),
+  ])
+  expect(await exposed()).toEqual([])
+  expect(await reasons()).toEqual(expect.arrayContaining(['PrefixUnrouted', 'FloatingIpNotReady']))
+})
+
+it.each([
+  ['before', ['CreateFloatingIp', 'CreateRouter']],
+  ['after', ['CreateRouter', 'CreateFloatingIp']],
+])("a floating IP from %s the router never moves to the VM's other network", async (_, methods) => {
+  for (const method of methods) {
+    await cluster.call(method, method === 'CreateRouter' ? edge({}) : WWW)
+  }
+
+  const unplugged = await effectsOf('UpdateVirtualMachine', webWith(NICS.admin))
+  expect([unplugged[0], await exposed()]).toEqual(['floating-ip/www FloatingIpNotReady', []])
+
+  await cluster.call('UpdateVirtualMachine', webWith(NICS.admin, { ...NICS.front, name: 'eth2' }))
+  expect(await exposed()).toEqual(['front'])
+
+  await cluster.call('UpdateRouter', edge({}, ['admin']))
+  expect(await exposed()).toEqual([])
+
+  await cluster.call('UpdateFloatingIp', { ...WWW, spec: { ...WWW.spec, virtualMachine: '' } })
+  await cluster.call('UpdateFloatingIp', WWW)
+  expect(await exposed()).toEqual(['admin'])
+})
+
+it("a router's own floating IP cannot be moved to the VM's other network", async () => {
+  const exit = { floatingAddresses: [{ virtualMachine: 'web', address: ADDRESS }] }
+  await cluster.call('CreateRouter', edge(exit))
+
+  const refusal = 'in network "admin" instead of "front"'
+  await expect(cluster.call('UpdateVirtualMachine', webWith(NICS.admin))).rejects.toThrow(refusal)
+  await expect(cluster.call('UpdateRouter', edge(exit, ['admin']))).rejects.toThrow(refusal)
+  expect(await exposed()).toEqual(['front'])
+})
+
+it("a backup target's deletion names the schedule that it leaves without one", async () => {
+  const spec = {
+    action: 'SCHEDULE_ACTION_BACKUP',
+    cron: '0 3 * * *',
+    target: 'nas',
+    virtualMachines: ['web'],
+  }
+
+  await cluster.call('CreateSchedule', {
+    name: 'nightly',
+    spec: { ...spec, keepLast: 1 },
+  })
+
+  expect(await effectsOf('DeleteBackupTarget', { name: 'nas' })).toEqual([
+    'schedule/nightly ScheduleTargetMissing',
+  ])
+  expect(await reasons()).toContain('ScheduleTargetMissing')
+})
