@@ -6,6 +6,7 @@ import { countWithNoun } from '../format.ts'
 import { shellQuote, withJsonInput } from '../forms/index.ts'
 import type { Action } from './action.ts'
 import { applyFormToSpec, fieldsOfSchema } from './app-form.ts'
+import { sameResource, sameSpec } from './preconditions.ts'
 
 const APPS_GROUP = 'apps.cozystack.io'
 
@@ -54,7 +55,16 @@ export function createAppAction(
       const { '/name': name = '', '/tenant': owner = '' } = values
       const spec = JSON.stringify(applyFormToSpec(schema, {}, values))
       const namespace = namespaceOfTenant(owner)
-      const order = { kind: kind.kind, name, namespace, spec, dryRun }
+      const order = {
+        kind: kind.kind,
+        name,
+        namespace,
+        spec,
+        dryRun,
+        expectedUid: '',
+        expectedGeneration: 0,
+      }
+
       return taken(`${kind.kind} ${name}`, (await callApi(applyApp, order)).warnings)
     },
   }
@@ -77,8 +87,7 @@ export function editAppAction(kind: AppKind): Action<App> {
       ]),
     async run(app, values, dryRun) {
       const spec = JSON.stringify(applyFormToSpec(schema, JSON.parse(app.spec), values))
-      const expectedGeneration = app.meta.generation
-      const change = { ...appRequestFields(app), spec, expectedGeneration, dryRun }
+      const change = { ...appRequestFields(app), spec, dryRun, ...sameSpec(app.meta) }
       return taken(app.meta.name, (await callApi(applyApp, change)).warnings)
     },
   }
@@ -92,7 +101,12 @@ export const DELETE_APP: Action<App> = {
   loses: true,
   commandOf: (app) => kubectl('delete', app),
   async run(row, _, dryRun) {
-    const { app } = await callApi(deleteApp, { ...appRequestFields(row), dryRun })
+    const { app } = await callApi(deleteApp, {
+      ...appRequestFields(row),
+      dryRun,
+      ...sameResource(row.meta),
+    })
+
     const { objects, storage } = app?.status ?? { objects: [], storage: '' }
     const disks = storage === '' ? 'its disks' : `its disks (${storage})`
     const goes = `${disks} and all data, its passwords and ${countWithNoun(objects.length, 'object')}`

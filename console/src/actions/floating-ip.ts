@@ -1,6 +1,11 @@
 /** Defines the dialogs that reassign and release the floating IPs in a router's own spec. */
-import { type FloatingAddress, localName, type Router } from '@keelson/shared/model'
-import { callApi, getRouter, updateRouter } from '@keelson/shared/web'
+import {
+  type FloatingAddress,
+  localName,
+  type ObjectMeta,
+  type Router,
+} from '@keelson/shared/model'
+import { ApiCallError, CODE, callApi, getRouter, updateRouter } from '@keelson/shared/web'
 import {
   cli,
   type Field,
@@ -11,19 +16,21 @@ import {
   type Values,
 } from '../forms/index.ts'
 import type { Action, Managed } from './action.ts'
-import { retryOnConflict } from './conflict.ts'
+import { sameSpec } from './preconditions.ts'
 
 /** A floating IP, named by its address. */
-export interface FloatingIp extends Managed, FloatingAddress {
+export interface FloatingIp extends FloatingAddress {
+  readonly meta: ObjectMeta
   readonly router: string
 }
 
-/** Adds or removes a floating IP, or does both to reassign it. */
+/** Removes a floating IP, and adds it again to reassign it. */
 interface FloatingIpChange {
-  readonly router: string
+  readonly remove: FloatingIp
   readonly add?: FloatingAddress
-  readonly remove?: FloatingAddress
 }
+
+const ATTEMPTS = 8
 
 /** The floating IPs of a router. */
 export const floatingIpsOf = ({ meta, status }: Router): readonly FloatingIp[] =>
@@ -39,24 +46,39 @@ export const useGatewayOptions: UseOptions = (values) =>
     spec.exit ? optionOf(meta, spec.exit.network) : [],
   )
 
-async function plan({ add, remove, router: name }: FloatingIpChange) {
-  const { meta, spec } = (await callApi(getRouter, { name })).router!
+async function plan({ add, remove }: FloatingIpChange) {
+  const { address, router: name, virtualMachine } = remove
+  const { meta, spec, status } = (await callApi(getRouter, { name })).router!
   if (!spec.exit) throw new Error(`router ${name} has no external network; edit the router first`)
 
-  const kept = spec.exit.floatingAddresses.filter(
-    (one) => one.virtualMachine !== remove?.virtualMachine,
-  )
+  // Other addresses of the router may have changed, as when several are released together.
+  const current = status.floatingAddresses.find((one) => one.address === address)
+  if (current?.virtualMachine !== virtualMachine) {
+    throw new Error(`${address} was changed after this form was opened; open it again`)
+  }
+
+  const kept = spec.exit.floatingAddresses.filter((one) => one.virtualMachine !== virtualMachine)
 
   const exit = { ...spec.exit, floatingAddresses: add ? [...kept, add] : kept }
-  return { name, spec: { ...spec, exit }, expectedResourceVersion: meta.resourceVersion }
+  return { name, spec: { ...spec, exit }, ...sameSpec({ ...meta, uid: remove.meta.uid }) }
+}
+
+/** Plans again if another change came between the read and the write. */
+async function applyPlan(change: FloatingIpChange, dryRun: boolean): Promise<Router | undefined> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return (await callApi(updateRouter, { ...(await plan(change)), dryRun })).router
+    } catch (error) {
+      const isConflict = error instanceof ApiCallError && error.code === CODE.aborted
+      if (!isConflict || attempt === ATTEMPTS) throw error
+    }
+  }
 }
 
 /** Applies a change and describes its result. */
 async function changeFloatingIp(change: FloatingIpChange, dryRun: boolean): Promise<string> {
-  const { router } = await retryOnConflict(async () =>
-    callApi(updateRouter, { ...(await plan(change)), dryRun }),
-  )
-  if (!change.add) return `no longer reaches ${change.remove?.virtualMachine}`
+  const router = await applyPlan(change, dryRun)
+  if (!change.add) return `no longer reaches ${change.remove.virtualMachine}`
 
   const vm = localName(change.add.virtualMachine)
   const assigned = router?.status.floatingAddresses.find(
@@ -101,7 +123,6 @@ export const FLOATING_IP_ACTIONS: readonly Action<FloatingIp>[] = [
     done: 'reassigned',
     fieldsOf: () => [VM_FIELD],
     ...changing((ip: FloatingIp, { vm = '' }) => ({
-      router: ip.router,
       remove: ip,
       add: { virtualMachine: vm, address: ip.address },
     })),
@@ -109,6 +130,6 @@ export const FLOATING_IP_ACTIONS: readonly Action<FloatingIp>[] = [
   {
     title: 'Release',
     done: 'released',
-    ...changing((ip: FloatingIp) => ({ router: ip.router, remove: ip })),
+    ...changing((ip: FloatingIp) => ({ remove: ip })),
   },
 ]

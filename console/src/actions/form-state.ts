@@ -1,6 +1,7 @@
 /** A hook that holds a form's input, validates it and submits it as a dry run. */
 import { useEffect, useMemo, useState } from 'preact/hooks'
 import {
+  changedValues,
   type Field,
   initialValues,
   isVisible,
@@ -68,7 +69,7 @@ export function useFormState<Row extends Managed>(
     dryRun,
     errors,
     invalid: fields.filter(({ name }) => found[name] ?? errors[name]),
-    change: (changes) => setValues((before) => ({ ...before, ...changes })),
+    change: (changes) => setValues((before) => changedValues(fields, before, changes)),
     touch: (...names) => setTouched((before) => new Set([...before, ...names])),
   }
 }

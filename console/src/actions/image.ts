@@ -17,6 +17,7 @@ import {
 } from '../forms/index.ts'
 import type { Action, Managed } from './action.ts'
 import { labelsAction } from './labels.ts'
+import { sameSpec } from './preconditions.ts'
 import { RemainingQuota } from './remaining-quota.tsx'
 import { deleteAction } from './resource.ts'
 import { uploadFile } from './upload.ts'
@@ -185,8 +186,14 @@ function visibilityAction(isShared: boolean): Action<Image> {
     },
     commandOf: ({ meta }) =>
       cli('image update', [meta.name], { shared: isShared, private: !isShared }),
-    async run({ meta: { name }, spec }, _, dryRun) {
-      await callApi(updateImage, { name, spec: { ...spec, private: !isShared }, dryRun })
+    async run({ meta, spec }, _, dryRun) {
+      await callApi(updateImage, {
+        name: meta.name,
+        spec: { ...spec, private: !isShared },
+        dryRun,
+        ...sameSpec(meta),
+      })
+
       return isShared
         ? 'every tenant can use it, and read all its data'
         : 'is hidden from tenants; their volumes keep their data'

@@ -4,6 +4,7 @@ import { callApi, updateLabels } from '@keelson/shared/web'
 import { cli, type Field, type Values } from '../forms/index.ts'
 import type { Action } from './action.ts'
 import { formatLabels, type Labels, parseLabels } from './label-changes.ts'
+import { sameResource } from './preconditions.ts'
 
 interface Labeled {
   readonly meta: ObjectMeta
@@ -55,7 +56,15 @@ export function labelsAction(
       ]
       if (effects.length === 0) return 'is unchanged'
 
-      await callApi(updateLabels, { kind, name: row.meta.name, setLabels, removeLabels, dryRun })
+      await callApi(updateLabels, {
+        kind,
+        name: row.meta.name,
+        setLabels,
+        removeLabels,
+        dryRun,
+        ...sameResource(row.meta),
+      })
+
       return effects.join(', ')
     },
   }

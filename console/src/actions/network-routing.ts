@@ -11,6 +11,7 @@ import {
   type Values,
 } from '../forms/index.ts'
 import type { Action } from './action.ts'
+import { sameResource } from './preconditions.ts'
 
 const PEER_COLUMNS: readonly Field[] = [
   { name: 'address', label: 'Address', kind: 'text', required: true },
@@ -145,8 +146,14 @@ export const SET_BGP_PASSWORD: Action<Network> = {
   ],
   commandOf: ({ meta }, { password }) =>
     `${cli('network update', [meta.name])} --bgp-password-file ${password ? 'FILE' : 'none'}`,
-  async run({ meta: { name } }, { password = '' }, dryRun) {
-    await callApi(setNetworkSecrets, { name, bgpPassword: password, dryRun })
+  async run({ meta }, { password = '' }, dryRun) {
+    await callApi(setNetworkSecrets, {
+      name: meta.name,
+      bgpPassword: password,
+      dryRun,
+      ...sameResource(meta),
+    })
+
     return `restarts its BGP sessions ${password ? 'with this password' : 'without a password'}`
   },
 }

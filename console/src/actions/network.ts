@@ -4,7 +4,6 @@ import {
   createNetwork,
   deleteNetwork,
   type GetNetworkResponse,
-  getNetwork,
   updateNetwork,
 } from '@keelson/shared/web'
 import { useIdentity } from '../data/index.ts'
@@ -94,7 +93,6 @@ const FORM: ResourceForm<Network, GetNetworkResponse> = {
   noun: 'network',
   command: 'network',
   isWide: true,
-  get: getNetwork,
   create: createNetwork,
   update: updateNetwork,
   rowOf: ({ network }) => network,

@@ -14,6 +14,7 @@ import {
 import { countWithNoun, formatDateTime } from '../format.ts'
 import { cli } from '../forms/index.ts'
 import type { Action } from './action.ts'
+import { sameResource, sameSpec } from './preconditions.ts'
 
 const CORDON: Action<Node> = {
   title: 'Cordon',
@@ -21,8 +22,8 @@ const CORDON: Action<Node> = {
   appliesTo: ({ spec }) => spec.schedulable,
   commandOf: ({ meta }) => cli('node cordon', [meta.name]),
   method: 'UpdateNode',
-  async run({ meta: { name } }, _, dryRun) {
-    await callApi(updateNode, { name, schedulable: false, dryRun })
+  async run({ meta }, _, dryRun) {
+    await callApi(updateNode, { name: meta.name, schedulable: false, dryRun, ...sameSpec(meta) })
     return 'The node becomes unschedulable. Existing VMs and replicas stay.'
   },
 }
@@ -33,8 +34,8 @@ const UNCORDON: Action<Node> = {
   appliesTo: ({ spec, status }) => !spec.schedulable && status.maintenanceUntil === undefined,
   commandOf: ({ meta }) => cli('node uncordon', [meta.name]),
   method: 'UpdateNode',
-  async run({ meta: { name } }, _, dryRun) {
-    await callApi(updateNode, { name, schedulable: true, dryRun })
+  async run({ meta }, _, dryRun) {
+    await callApi(updateNode, { name: meta.name, schedulable: true, dryRun, ...sameSpec(meta) })
     return 'New VMs and replicas can be placed on the node again.'
   },
 }
@@ -46,12 +47,17 @@ const START_MAINTENANCE: Action<Node> = {
   isForOne: true,
   appliesTo: ({ status }) => status.phase === 'Online' && status.maintenanceUntil === undefined,
   commandOf: ({ meta }) => cli('node maintenance enable', [meta.name]),
-  async run({ meta: { name } }, _, dryRun) {
+  async run({ meta }, _, dryRun) {
     const {
       blockers,
       maintenanceUntil = 0,
       steps,
-    } = await callApi(drainNode, { name, keepReplicas: true, dryRun })
+    } = await callApi(drainNode, {
+      name: meta.name,
+      keepReplicas: true,
+      dryRun,
+      ...sameResource(meta),
+    })
 
     return [
       `${countWithNoun(steps.length, 'VM')} to move.`,
@@ -67,8 +73,8 @@ const END_MAINTENANCE: Action<Node> = {
   method: 'RestoreNode',
   appliesTo: ({ status }) => status.maintenanceUntil !== undefined,
   commandOf: ({ meta }) => cli('node resume', [meta.name]),
-  async run({ meta: { name } }, _, dryRun) {
-    await callApi(restoreNode, { name, dryRun })
+  async run({ meta }, _, dryRun) {
+    await callApi(restoreNode, { name: meta.name, dryRun, ...sameResource(meta) })
     return 'The node becomes schedulable. Its VMs migrate back once their replicas have resynced.'
   },
 }
@@ -86,11 +92,12 @@ const CONFIRM_OFF: Action<Node> = {
       hint: 'Make sure that the node is powered off. If it is still running, its VMs can run twice.',
     },
   ],
-  async run({ meta: { name } }, { reason = '' }, dryRun) {
+  async run({ meta }, { reason = '' }, dryRun) {
     const { releasedVolumes, virtualMachines, waitingVolumes } = await callApi(confirmNodeOff, {
-      name,
+      name: meta.name,
       reason,
       dryRun,
+      ...sameResource(meta),
     })
 
     const waiting = `; ${countWithNoun(waitingVolumes.length, 'volume')} must wait because only this node has the latest data`

@@ -6,6 +6,12 @@ import type { Action, Outcome, RunContext, Values } from './action.ts'
 /** Calls under way at a time. */
 const ABREAST = 4
 
+/** What has become of a resource, by the reason of a failed precondition. */
+const OUTDATED: Readonly<Record<string, string>> = {
+  'generation-mismatch': 'was changed',
+  'uid-mismatch': 'was replaced',
+}
+
 /** Runs an action for each row; nothing that is refused keeps others from being done. */
 export async function runAll<Row extends Named>(
   action: Action<Row>,
@@ -39,6 +45,11 @@ async function outcomeOf<Row extends Named>(
   try {
     return { row, isWell: true, words: await action.run(row, values, dryRun, context), lines: [] }
   } catch (error) {
+    if (error instanceof ApiCallError && OUTDATED[error.reason]) {
+      const words = `${row.meta.name} ${OUTDATED[error.reason]} after this form was opened; open it again`
+      return { row, isWell: false, words, lines: [] }
+    }
+
     const lines = error instanceof ApiCallError ? error.lines : []
     return { row, isWell: false, words: error instanceof Error ? error.message : '', lines }
   }

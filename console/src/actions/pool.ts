@@ -23,6 +23,7 @@ import { cli, linesOf, nameField, optionOf, type UseOptions, type Values } from 
 import type { Action, Managed } from './action.ts'
 import { FOREIGN_VOLUME_ACTIONS } from './foreign-volume.ts'
 import { labelsAction } from './labels.ts'
+import { sameResource } from './preconditions.ts'
 
 /** The request fields for "node/pool". */
 export const poolRequest = (id: string): { readonly node: string; readonly name: string } => ({
@@ -182,7 +183,13 @@ export const POOL_ACTIONS: readonly Action<StoragePool>[] = [
       const overcommitPercent = Math.round(Number(ratio) * 100)
       if (!(overcommitPercent >= 100)) throw new Error('the overcommit ratio must be at least 1')
 
-      const request = { ...poolRequest(meta.name), overcommitPercent, dryRun }
+      const request = {
+        ...poolRequest(meta.name),
+        overcommitPercent,
+        dryRun,
+        ...sameResource(meta),
+      }
+
       await callApi(setStoragePoolOvercommit, request)
       return `may provision ${overcommitPercent} % of its size`
     },
@@ -194,7 +201,12 @@ export const POOL_ACTIONS: readonly Action<StoragePool>[] = [
     method: 'RestoreStoragePool',
     commandOf: ({ meta }) => cli('pool resume', [meta.name]),
     async run({ meta }, _, dryRun) {
-      await callApi(restoreStoragePool, { ...poolRequest(meta.name), dryRun })
+      await callApi(restoreStoragePool, {
+        ...poolRequest(meta.name),
+        dryRun,
+        ...sameResource(meta),
+      })
+
       return 'accepts new replicas'
     },
   },
@@ -220,8 +232,8 @@ export const POOL_ACTIONS: readonly Action<StoragePool>[] = [
         ...poolRequest(meta.name),
         lost: true,
         acceptDataLoss: Boolean(accept),
-        expectedUid: meta.uid,
         dryRun,
+        ...sameResource(meta),
       })
 
       return 'is given up with its replicas and snapshots; replicated volumes are rebuilt elsewhere'
@@ -234,7 +246,7 @@ export const POOL_ACTIONS: readonly Action<StoragePool>[] = [
     method: 'DeleteStoragePool',
     commandOf: ({ meta }) => cli('pool delete', [meta.name]),
     async run({ meta }, _, dryRun) {
-      await callApi(deleteStoragePool, { ...poolRequest(meta.name), dryRun })
+      await callApi(deleteStoragePool, { ...poolRequest(meta.name), dryRun, ...sameResource(meta) })
       return 'holds no replicas or snapshots'
     },
   },

@@ -1,9 +1,12 @@
 /** Defines the dialogs that turn deletion protection of VMs and volumes on and off. */
+import type { ObjectMeta } from '@keelson/shared/model'
 import { callApi, protectVirtualMachine, protectVolume } from '@keelson/shared/web'
 import { cli } from '../forms/index.ts'
-import type { Action, Managed } from './action.ts'
+import type { Action } from './action.ts'
+import { sameSpec } from './preconditions.ts'
 
-interface Protectable extends Managed {
+interface Protectable {
+  readonly meta: ObjectMeta
   readonly spec: { readonly deletionProtection?: boolean }
 }
 
@@ -16,8 +19,8 @@ export function protectionActions(kind: 'vm' | 'volume'): readonly Action<Protec
     method: kind === 'vm' ? 'ProtectVirtualMachine' : 'ProtectVolume',
     commandOf: ({ meta }) =>
       cli(`${kind} protection ${enabled ? 'enable' : 'disable'}`, [meta.name]),
-    async run({ meta: { name } }, _, dryRun) {
-      const request = { name, enabled, dryRun }
+    async run({ meta }, _, dryRun) {
+      const request = { name: meta.name, enabled, dryRun, ...sameSpec(meta) }
       await (kind === 'vm'
         ? callApi(protectVirtualMachine, request)
         : callApi(protectVolume, request))

@@ -1,5 +1,5 @@
 /** Create, edit and delete actions for resources that consist of a name and a spec. */
-import { qualifiedName } from '@keelson/shared/model'
+import { type ObjectMeta, qualifiedName } from '@keelson/shared/model'
 import { callApi, type Method } from '@keelson/shared/web'
 import {
   applyCommand,
@@ -10,11 +10,25 @@ import {
   type Values,
 } from '../forms/index.ts'
 import type { Action, Managed } from './action.ts'
-import { type StoredResource, writeIfUnchanged } from './conflict.ts'
+import { withEffects } from './consequences.ts'
+import { sameResource, sameSpec } from './preconditions.ts'
 
 interface NameRequest {
   readonly name?: string
   readonly dryRun?: boolean
+}
+
+interface DeleteRequest extends NameRequest {
+  readonly expectedUid?: string
+}
+
+interface UpdateRequest extends DeleteRequest {
+  readonly expectedGeneration?: number
+}
+
+interface StoredResource {
+  readonly meta: ObjectMeta
+  readonly spec: object
 }
 
 /** The form of a resource, for both creating and editing it. */
@@ -25,9 +39,8 @@ export interface ResourceForm<Row extends StoredResource, Response> {
   readonly command: string
   readonly isClusterWide?: true
   readonly isWide?: true
-  readonly get: Method<{ readonly name?: string }, Response>
   readonly create: Method<NameRequest, Response>
-  readonly update: Method<NameRequest, Response>
+  readonly update: Method<UpdateRequest, Response>
   readonly rowOf: (response: Response) => Row | undefined
   /** `current` is absent for a new resource. */
   readonly fieldsOf: (current?: Row) => readonly Field[]
@@ -64,7 +77,8 @@ export function createAction<Row extends StoredResource, Response>(
     async run(_, values, dryRun) {
       const { name = '', tenant } = values
       const request = { name, spec: form.specOf(values), dryRun, ...(tenant && { tenant }) }
-      return `${name}: ${form.describe(form.rowOf(await callApi(form.create, request))!)}`
+      const response = await callApi(form.create, request)
+      return withEffects(`${name}: ${form.describe(form.rowOf(response)!)}`, response)
     },
   }
 }
@@ -87,21 +101,19 @@ export function editAction<Row extends StoredResource, Response>(
         { name: row.meta.name, tenant: row.meta.tenant },
         form.specOf(values, row),
       ),
-    run(row, values, dryRun) {
+    async run(row, values, dryRun) {
       const { name } = row.meta
-      const read = () => callApi(form.get, { name }).then(form.rowOf)
-      return writeIfUnchanged(form.noun, row, read, async (expectedResourceVersion) => {
-        const request = { name, spec: form.specOf(values, row), expectedResourceVersion, dryRun }
-        return `${name}: ${form.describe(form.rowOf(await callApi(form.update, request))!)}`
-      })
+      const request = { name, spec: form.specOf(values, row), dryRun, ...sameSpec(row.meta) }
+      const response = await callApi(form.update, request)
+      return withEffects(`${name}: ${form.describe(form.rowOf(response)!)}`, response)
     },
   }
 }
 
 /** The "Delete" action; `effectOf` describes the consequence. */
-export function deleteAction<Row extends Managed>(
+export function deleteAction<Row extends StoredResource>(
   command: string,
-  method: Method<NameRequest, unknown>,
+  method: Method<DeleteRequest, unknown>,
   effectOf: (row: Row) => string,
 ): Action<Row> {
   return {
@@ -111,8 +123,8 @@ export function deleteAction<Row extends Managed>(
     method: methodName(method),
     commandOf: ({ meta }) => cli(`${command} delete`, [meta.name]),
     async run(row, _, dryRun) {
-      await callApi(method, { name: row.meta.name, dryRun })
-      return effectOf(row)
+      const request = { name: row.meta.name, dryRun, ...sameResource(row.meta) }
+      return withEffects(effectOf(row), await callApi(method, request))
     },
   }
 }

@@ -12,7 +12,6 @@ import {
   createSecurityGroup,
   deleteSecurityGroup,
   type GetSecurityGroupResponse,
-  getSecurityGroup,
   listSecurityGroups,
   updateSecurityGroup,
 } from '@keelson/shared/web'
@@ -114,7 +113,6 @@ const FORM: ResourceForm<SecurityGroup, GetSecurityGroupResponse> = {
   noun: 'security group',
   command: 'security-group',
   isWide: true,
-  get: getSecurityGroup,
   create: createSecurityGroup,
   update: updateSecurityGroup,
   rowOf: ({ securityGroup }) => securityGroup,

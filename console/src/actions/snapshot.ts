@@ -4,6 +4,7 @@ import { callApi, deleteSnapshot, restoreSnapshot, rollbackSnapshot } from '@kee
 import { bytes } from '../format.ts'
 import { cli } from '../forms/index.ts'
 import type { Action } from './action.ts'
+import { sameResource } from './preconditions.ts'
 
 export const SNAPSHOT_ACTIONS: readonly Action<Snapshot>[] = [
   {
@@ -21,7 +22,7 @@ export const SNAPSHOT_ACTIONS: readonly Action<Snapshot>[] = [
       },
     ],
     async run({ meta, status }, { volume = '' }, dryRun) {
-      await callApi(restoreSnapshot, { snapshot: meta.name, volume, dryRun })
+      await callApi(restoreSnapshot, { snapshot: meta.name, volume, dryRun, ...sameResource(meta) })
       return `new volume ${volume}, ${bytes(status.sizeBytes)}`
     },
   },
@@ -32,7 +33,13 @@ export const SNAPSHOT_ACTIONS: readonly Action<Snapshot>[] = [
     commandOf: ({ meta }) => cli('snapshot rollback', [meta.name]),
     loses: true,
     async run({ meta, spec }, _, dryRun, { requestId = '' }) {
-      await callApi(rollbackSnapshot, { snapshot: meta.name, dryRun, requestId })
+      await callApi(rollbackSnapshot, {
+        snapshot: meta.name,
+        dryRun,
+        requestId,
+        ...sameResource(meta),
+      })
+
       return `data written to ${spec.volume} after the snapshot is lost`
     },
   },
@@ -43,7 +50,7 @@ export const SNAPSHOT_ACTIONS: readonly Action<Snapshot>[] = [
     commandOf: ({ meta }) => cli('snapshot delete', [meta.name]),
     loses: true,
     async run({ meta }, _, dryRun) {
-      await callApi(deleteSnapshot, { name: meta.name, dryRun })
+      await callApi(deleteSnapshot, { name: meta.name, dryRun, ...sameResource(meta) })
       return 'permanently deleted'
     },
   },

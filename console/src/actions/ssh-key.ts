@@ -1,12 +1,6 @@
 /** Defines the dialogs and form fields for saved SSH keys. */
 import type { SshKey } from '@keelson/shared/model'
-import {
-  createSshKey,
-  deleteSshKey,
-  getSshKey,
-  listSshKeys,
-  updateSshKey,
-} from '@keelson/shared/web'
+import { createSshKey, deleteSshKey, listSshKeys, updateSshKey } from '@keelson/shared/web'
 import { useQuery } from '../data/index.ts'
 import { type Field, type UseOptions, useOwnedQuery } from '../forms/index.ts'
 import type { Action, Managed } from './action.ts'
@@ -38,7 +32,6 @@ const FORM: ResourceForm<SshKey, { readonly sshKey?: SshKey }> = {
   kind: 'SshKey',
   noun: 'SSH key',
   command: 'ssh-key',
-  get: getSshKey,
   create: createSshKey,
   update: updateSshKey,
   rowOf: ({ sshKey }) => sshKey,

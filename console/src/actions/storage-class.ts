@@ -4,7 +4,6 @@ import {
   createStorageClass,
   deleteStorageClass,
   type GetStorageClassResponse,
-  getStorageClass,
   updateStorageClass,
 } from '@keelson/shared/web'
 import { countWithNoun } from '../format.ts'
@@ -17,7 +16,6 @@ const FORM: ResourceForm<StorageClass, GetStorageClassResponse> = {
   noun: 'storage class',
   command: 'class',
   isClusterWide: true,
-  get: getStorageClass,
   create: createStorageClass,
   update: updateStorageClass,
   rowOf: ({ storageClass }) => storageClass,

@@ -3,6 +3,7 @@ import type { Tenant } from '@keelson/shared/model'
 import { callApi, deleteTenant, updateTenant } from '@keelson/shared/web'
 import { cli } from '../forms/index.ts'
 import type { Action } from './action.ts'
+import { sameResource, sameSpec } from './preconditions.ts'
 import { applyFormToQuota, quotaFields } from './quota.ts'
 
 export const TENANT_ACTIONS: readonly Action<Tenant>[] = [
@@ -20,14 +21,7 @@ export const TENANT_ACTIONS: readonly Action<Tenant>[] = [
     fieldsOf: (tenants) => tenants.flatMap(({ spec }) => quotaFields(spec.quota)),
     async run({ meta, spec }, values, dryRun) {
       const changed = { ...spec, quota: applyFormToQuota(spec.quota, values) }
-      const expectedResourceVersion = meta.resourceVersion
-      await callApi(updateTenant, {
-        name: meta.name,
-        spec: changed,
-        expectedResourceVersion,
-        dryRun,
-      })
-
+      await callApi(updateTenant, { name: meta.name, spec: changed, dryRun, ...sameSpec(meta) })
       return "fits within the parent's quota; existing resources are kept"
     },
   },
@@ -38,7 +32,7 @@ export const TENANT_ACTIONS: readonly Action<Tenant>[] = [
     commandOf: ({ meta }) => cli('tenant delete', [meta.name]),
     isElsewhere: true,
     async run({ meta }, _, dryRun) {
-      await callApi(deleteTenant, { name: meta.name, dryRun })
+      await callApi(deleteTenant, { name: meta.name, dryRun, ...sameResource(meta) })
       return 'owns nothing'
     },
   },

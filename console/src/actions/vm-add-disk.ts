@@ -1,8 +1,16 @@
 /** Adds an empty disk to a VM in two calls, because an update cannot create volumes. */
 import { localName, qualifiedName, type VirtualMachine } from '@keelson/shared/model'
-import { ApiCallError, CODE, callApi, createVolume, getVolume } from '@keelson/shared/web'
+import {
+  ApiCallError,
+  CODE,
+  callApi,
+  createVolume,
+  getVolume,
+  updateVirtualMachine,
+} from '@keelson/shared/web'
 import { applyCommand, type Values } from '../forms/index.ts'
 import type { Action } from './action.ts'
+import { sameSpec } from './preconditions.ts'
 import { RemainingQuota } from './remaining-quota.tsx'
 import { ATTACH_VOLUME, deviceNameField } from './vm-edit.ts'
 import { STORAGE_FIELDS, volumeSpecOf } from './vm-fields.ts'
@@ -58,6 +66,10 @@ export const ADD_DISK: Action<VirtualMachine> = {
   async run(vm, values, dryRun, context) {
     const { attach, create } = plan(vm, values)
     await refuseExisting(attach.volume)
+
+    // A VM that has changed would refuse the disk only after its volume was created.
+    const unchanged = { name: vm.meta.name, runPolicy: vm.spec.runPolicy, ...sameSpec(vm.meta) }
+    await callApi(updateVirtualMachine, { ...unchanged, dryRun: true })
     await callApi(createVolume, { ...create, dryRun })
 
     try {

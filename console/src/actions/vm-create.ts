@@ -129,6 +129,7 @@ const FIELDS: readonly Field[] = [
     label: 'Saved keys',
     kind: 'multi',
     useOptions: useSavedKeyOptions,
+    isOwned: true,
     hint: 'The VM gets all of them, unless you choose or paste keys.',
   },
   PUBLIC_KEYS_FIELD,

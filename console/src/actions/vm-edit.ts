@@ -17,7 +17,8 @@ import {
   type Values,
 } from '../forms/index.ts'
 import type { Action } from './action.ts'
-import { retryOnConflict } from './conflict.ts'
+import { withEffects } from './consequences.ts'
+import { sameSpec } from './preconditions.ts'
 import { RemainingQuota } from './remaining-quota.tsx'
 import { computeFields, computeOf } from './vm-fields.ts'
 
@@ -35,10 +36,7 @@ interface SpecJson {
 }
 
 interface VmJson {
-  readonly virtualMachine: {
-    readonly meta: { readonly resourceVersion: string }
-    readonly spec: SpecJson
-  }
+  readonly virtualMachine: { readonly spec: SpecJson }
 }
 
 interface SpecEdit
@@ -65,20 +63,17 @@ function specAction({ describe, patch, ...action }: SpecEdit): Action<VirtualMac
       return applyCommand('VirtualMachine', { name, tenant }, patch(outline, values))
     },
     ...action,
-    async run({ meta: { name } }, values, dryRun) {
-      const { warning } = await retryOnConflict(async () => {
-        const { meta, spec } = (await callApiJson<VmJson>(getVirtualMachine, { name }))
-          .virtualMachine
-
-        return callApi(updateVirtualMachine, {
-          name,
-          spec: { ...spec, ...patch(spec, values) },
-          expectedResourceVersion: Number(meta.resourceVersion),
-          dryRun,
-        })
+    async run({ meta }, values, dryRun) {
+      const { name } = meta
+      const { spec } = (await callApiJson<VmJson>(getVirtualMachine, { name })).virtualMachine
+      const response = await callApi(updateVirtualMachine, {
+        name,
+        spec: { ...spec, ...patch(spec, values) },
+        dryRun,
+        ...sameSpec(meta),
       })
 
-      return [describe(values), warning].filter(Boolean).join('; ')
+      return withEffects([describe(values), response.warning].filter(Boolean).join('; '), response)
     },
   }
 }

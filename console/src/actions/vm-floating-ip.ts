@@ -10,6 +10,7 @@ import {
   updateFloatingIp,
 } from '@keelson/shared/web'
 import { applyCommand, linesOf, type Values } from '../forms/index.ts'
+import { sameSpec } from './preconditions.ts'
 
 /** The external network of the chosen router. Throws unless the router can reach the VM. */
 async function externalNetwork({ networks, router: name = '' }: Values): Promise<string> {
@@ -57,8 +58,8 @@ export async function assignFloatingIp(values: Values, dryRun: boolean): Promise
   await callApi(updateFloatingIp, {
     name: meta.name,
     spec: { ...spec, virtualMachine },
-    expectedResourceVersion: meta.resourceVersion,
     dryRun,
+    ...sameSpec(meta),
   })
 
   return status.address

@@ -8,6 +8,7 @@ import {
 } from '@keelson/shared/web'
 import { cli } from '../forms/index.ts'
 import type { Action } from './action.ts'
+import { sameResource, sameSpec } from './preconditions.ts'
 
 function powerAction(
   action: 'Start' | 'Stop' | 'Restart',
@@ -24,18 +25,27 @@ function powerAction(
     ...(force && { isDestructive: true }),
     ...(runPolicy && { isElsewhere: true }),
     commandOf: ({ meta }) => cli(`vm ${action.toLowerCase()}`, [meta.name], { force }),
-    async run({ meta: { name } }, _, dryRun) {
+    async run({ meta }, _, dryRun) {
+      const { name } = meta
       const { spec, status } = (await callApi(getVirtualMachine, { name })).virtualMachine!
       const isHeld = status.conditions.some(({ type }) => type === 'Held')
       const isLibvirt = status.engine ? status.engine.name === 'libvirt' : isHeld
 
       if (runPolicy && !(spec.runPolicy === 'Manual' && isLibvirt)) {
-        const request = { name, runPolicy, dryRun, ...grace }
+        const request = { name, runPolicy, dryRun, ...grace, ...sameSpec(meta) }
         return (await callApi(updateVirtualMachine, request)).warning ?? effect
       }
 
       const seenStarts = status.starts ?? 0
-      await callApi(powerVirtualMachine, { name, action, seenStarts, dryRun, ...grace })
+      await callApi(powerVirtualMachine, {
+        name,
+        action,
+        seenStarts,
+        dryRun,
+        ...grace,
+        ...sameResource(meta),
+      })
+
       return effect
     },
   }

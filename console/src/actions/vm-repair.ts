@@ -10,7 +10,7 @@ import {
 import { cli, type Field, linesOf, shellQuote, type Values } from '../forms/index.ts'
 import type { Action } from './action.ts'
 import { importCatalogImage, useBootImageOptions } from './catalog-image.ts'
-import { withDeletedSnapshots } from './deletions.ts'
+import { withDeletedSnapshots } from './consequences.ts'
 
 const IMAGE_FIELD: Field = {
   name: 'image',

@@ -119,9 +119,10 @@ export const VM_SNAPSHOT_ACTIONS: readonly Action<VmSnapshot>[] = [
     ],
     commandOf: ({ meta, spec }, { restart }) =>
       cli('vm rollback', [spec.virtualMachine, meta.name], { restart: restart === 'yes' }),
-    async run({ meta, spec }, { restart }, dryRun, { requestId = '' }) {
+    async run({ meta, spec, status }, { restart }, dryRun, { requestId = '' }) {
       const { overwrittenVolumes } = await callApi(rollbackVirtualMachine, {
         name: spec.virtualMachine,
+        expectedUid: status.vmUid,
         snapshot: meta.name,
         restart: restart === 'yes',
         dryRun,

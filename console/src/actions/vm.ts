@@ -12,8 +12,9 @@ import {
 import { countWithNoun, humanizeName } from '../format.ts'
 import { cli } from '../forms/index.ts'
 import type { Action } from './action.ts'
-import { withDeletedSnapshots } from './deletions.ts'
+import { withDeletedSnapshots, withEffects } from './consequences.ts'
 import { labelsAction } from './labels.ts'
+import { sameResource, sameSpec } from './preconditions.ts'
 import { protectionActions } from './protection.ts'
 import { DESCRIBE_VM, RESIZE_VM } from './vm-edit.ts'
 import { HARD_POWER_ACTIONS, POWER_ACTIONS } from './vm-power.ts'
@@ -55,6 +56,7 @@ export const VM_ACTIONS: readonly Action<VirtualMachine>[] = [
         withLocalDisks: disks === 'yes',
         leaveSnapshots: leave === 'yes',
         dryRun,
+        ...sameResource(meta),
       }
 
       const { placementReport, virtualMachine, warnings } = await callApi(
@@ -92,7 +94,13 @@ export const VM_ACTIONS: readonly Action<VirtualMachine>[] = [
       },
     ],
     async run({ meta, spec }, { runPolicy = '' }, dryRun) {
-      const question = { name: meta.name, runPolicy: runPolicy as RunPolicy, dryRun }
+      const question = {
+        name: meta.name,
+        runPolicy: runPolicy as RunPolicy,
+        dryRun,
+        ...sameSpec(meta),
+      }
+
       const { placementReport } = await callApi(updateVirtualMachine, question)
       const change = `${humanizeName(spec.runPolicy)} → ${humanizeName(runPolicy)}`
       return [change, placementReport?.summary].filter(Boolean).join('; ')
@@ -109,13 +117,20 @@ export const VM_ACTIONS: readonly Action<VirtualMachine>[] = [
     isElsewhere: true,
     fieldsOf: () => [{ name: 'keep', label: 'Keep its volumes', kind: 'flag' }],
     async run({ meta }, { keep }, dryRun) {
-      const question = { name: meta.name, keepVolumes: keep === 'yes', dryRun }
-      const { deletedVolumes, deletions } = await callApi(deleteVirtualMachine, question)
-      if (deletedVolumes.length === 0) return 'its volumes stay'
-      return withDeletedSnapshots(
-        `with ${countWithNoun(deletedVolumes.length, 'volume')}: ${deletedVolumes.join(', ')}`,
-        deletions,
-      )
+      const question = {
+        name: meta.name,
+        keepVolumes: keep === 'yes',
+        dryRun,
+        ...sameResource(meta),
+      }
+
+      const response = await callApi(deleteVirtualMachine, question)
+      const { deletedVolumes: names, deletions } = response
+      const volumes = `with ${countWithNoun(names.length, 'volume')}: ${names.join(', ')}`
+      const outcome =
+        names.length > 0 ? withDeletedSnapshots(volumes, deletions) : 'its volumes stay'
+
+      return withEffects(outcome, response)
     },
   },
 ]

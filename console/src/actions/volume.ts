@@ -27,8 +27,9 @@ import {
 import { bytes, countWithNoun } from '../format.ts'
 import { cli, listOf, useClassOptions } from '../forms/index.ts'
 import type { Action, Field } from './action.ts'
-import { withDeletedSnapshots } from './deletions.ts'
+import { withDeletedSnapshots } from './consequences.ts'
 import { IMAGE_FROM_VOLUME } from './image.ts'
+import { sameResource, sameSpec } from './preconditions.ts'
 import { protectionActions } from './protection.ts'
 
 const nodesOf = ({ status }: Volume) => status.replicas.map(({ node }) => node)
@@ -93,7 +94,7 @@ export const GROW_VOLUME: Action<Volume> = {
   },
   async run({ meta, spec }, { size = '' }, dryRun) {
     const sizeBytes = parseSize(size)
-    await callApi(resizeVolume, { name: meta.name, sizeBytes, dryRun })
+    await callApi(resizeVolume, { name: meta.name, sizeBytes, dryRun, ...sameSpec(meta) })
     return `from ${bytes(spec.sizeBytes)} to ${bytes(sizeBytes)}`
   },
 }
@@ -112,6 +113,7 @@ const move: Action<Volume> = {
       toNode: to,
       dryRun,
       requireDetached: true,
+      ...sameResource(meta),
     }
 
     const { deletions, placementReport } = await callApi(moveReplica, question)
@@ -175,6 +177,7 @@ const migrate: Action<Volume> = {
       encrypted: encrypted === 'yes',
       leaveSnapshots: leave === 'yes',
       dryRun,
+      ...sameResource(meta),
     }
 
     const { summary, warnings } = await callApi(migrateVolume, request)
@@ -189,7 +192,13 @@ const addCopy: Action<Volume> = {
   commandOf: ({ meta }, { to }) => cli('volume replica add', [meta.name], { node: to }),
   fieldsOf: () => [toNode],
   async run({ meta }, { to = '' }, dryRun) {
-    const { placementReport } = await callApi(addReplica, { volume: meta.name, node: to, dryRun })
+    const { placementReport } = await callApi(addReplica, {
+      volume: meta.name,
+      node: to,
+      dryRun,
+      ...sameResource(meta),
+    })
+
     return place(placementReport, 'one more replica')
   },
 }
@@ -201,7 +210,13 @@ const removeCopy: Action<Volume> = {
   commandOf: ({ meta }, { node }) => cli('volume replica remove', [meta.name], { node }),
   fieldsOf: (volumes) => [sharedNode('node', 'Replica on')(volumes)],
   async run({ meta }, { node = '' }, dryRun) {
-    const { deletions } = await callApi(removeReplica, { volume: meta.name, node, dryRun })
+    const { deletions } = await callApi(removeReplica, {
+      volume: meta.name,
+      node,
+      dryRun,
+      ...sameResource(meta),
+    })
+
     return withDeletedSnapshots(`removes the replica on ${node}`, deletions)
   },
 }
@@ -220,7 +235,7 @@ const attach: Action<Volume> = {
     },
   ],
   async run({ meta }, { node = '' }, dryRun) {
-    await callApi(attachVolume, { volume: meta.name, node, dryRun })
+    await callApi(attachVolume, { volume: meta.name, node, dryRun, ...sameResource(meta) })
     return `becomes writable on ${node}`
   },
 }
@@ -231,7 +246,7 @@ const detach: Action<Volume> = {
   method: 'DetachVolume',
   commandOf: ({ meta }) => cli('volume detach', [meta.name]),
   async run({ meta, status: { attachments = [] } }, _, dryRun) {
-    await callApi(detachVolume, { volume: meta.name, dryRun })
+    await callApi(detachVolume, { volume: meta.name, dryRun, ...sameResource(meta) })
     return attachments.length === 0
       ? 'is not attached'
       : `no longer used on ${attachments.map(({ node }) => node).join(', ')}`
@@ -244,7 +259,7 @@ const verify: Action<Volume> = {
   method: 'VerifyVolume',
   commandOf: ({ meta }) => cli('volume verify', [meta.name]),
   async run({ meta, spec }, _, dryRun) {
-    await callApi(verifyVolume, { volume: meta.name, dryRun })
+    await callApi(verifyVolume, { volume: meta.name, dryRun, ...sameResource(meta) })
     return `reads all ${bytes(spec.sizeBytes)} of each replica, changes nothing`
   },
 }
@@ -258,7 +273,13 @@ const resolve: Action<Volume> = {
   isForOne: true,
   fieldsOf: (volumes) => [sharedNode('node', 'Discard the changes of')(volumes)],
   async run({ meta }, { node = '' }, dryRun) {
-    await callApi(resolveSplitBrain, { volume: meta.name, discardNode: node, dryRun })
+    await callApi(resolveSplitBrain, {
+      volume: meta.name,
+      discardNode: node,
+      dryRun,
+      ...sameResource(meta),
+    })
+
     return `data written on ${node} since the split is lost`
   },
 }
@@ -278,7 +299,7 @@ const clone: Action<Volume> = {
     },
   ],
   async run({ meta, spec }, { name = '' }, dryRun) {
-    await callApi(cloneVolume, { volume: meta.name, name, dryRun })
+    await callApi(cloneVolume, { volume: meta.name, name, dryRun, ...sameResource(meta) })
     return `${name}, ${bytes(spec.sizeBytes)}`
   },
 }
@@ -290,7 +311,12 @@ const remove: Action<Volume> = {
   commandOf: ({ meta }) => cli('volume delete', [meta.name]),
   loses: true,
   async run({ meta, spec, status }, _, dryRun) {
-    const { deletions } = await callApi(deleteVolume, { name: meta.name, dryRun })
+    const { deletions } = await callApi(deleteVolume, {
+      name: meta.name,
+      dryRun,
+      ...sameResource(meta),
+    })
+
     const copies = status.replicas.filter(isDiskful).length
     return withDeletedSnapshots(
       `${bytes(spec.sizeBytes)} with ${countWithNoun(copies, 'replica')}, permanently deleted`,

@@ -6,14 +6,18 @@ import type { QueryResult } from '../data/index.ts'
 export function QueryView<Value>({
   children,
   computes = false,
-  of: { again, error, value },
+  noun = 'resource',
+  of: { again, error, isDeleted, value },
 }: {
   readonly of: QueryResult<Value>
+  /** What the value is, such as "VM". */
+  readonly noun?: string
   /** Whether the coordinator has to think about it. */
   readonly computes?: boolean
   readonly children: (value: Value) => ComponentChildren
 }) {
   if (value !== undefined) return <>{children(value)}</>
+  if (isDeleted) return <p class="note">This {noun} has been deleted.</p>
 
   if (!error) {
     return <p class={computes ? 'wait computes' : 'wait'}>{computes ? 'Calculating…' : '…'}</p>

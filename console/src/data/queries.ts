@@ -13,6 +13,8 @@ export interface QueryResult<Value> {
   readonly value?: Value
   /** Why the last attempt failed. */
   readonly error?: ApiCallError
+  /** There was a value, and its resource is no longer found. */
+  readonly isDeleted?: true
   /** When the value came. */
   readonly at: number
   /** Asks again now. */
@@ -136,12 +138,16 @@ async function fetchAnswer(entry: Entry): Promise<void> {
     })
 
     costMs = asked.costMs
-    const { error: _, ...answer } = entry.answer
+    const { error: _, isDeleted: __, ...answer } = entry.answer
     entry.answer = answer
     tell(entry, { value: asked.answer, at: Date.now() })
   } catch (error) {
     const refusal =
       error instanceof ApiCallError ? error : new ApiCallError(CODE.invalid, String(error))
+
+    // The last answer would show a deleted resource, with live buttons.
+    const { value, ...withoutValue } = entry.answer
+    if (refusal.code === CODE.notFound && value) entry.answer = { ...withoutValue, isDeleted: true }
 
     tell(entry, { error: refusal })
     if (refusal.code === CODE.signedOut) abandonSession()

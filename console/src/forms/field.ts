@@ -46,6 +46,8 @@ export interface Field {
   readonly placeholder?: string
   readonly options?: readonly (string | Option)[]
   readonly useOptions?: UseOptions
+  /** Its options are the tenant's own, and the coordinator cannot tell another tenant's from them. */
+  readonly isOwned?: true
   /** For `rows`: the fields of one row, and what a row is called, such as "rule". */
   readonly columns?: readonly Field[]
   readonly rowNoun?: string

@@ -36,6 +36,13 @@ export const fileOf = (value = ''): File | undefined => chosenFiles[Number(value
 export const initialValues = (fields: readonly Field[]): Values =>
   Object.fromEntries(fields.map(({ initial = '', name }) => [name, initial]))
 
+/** Applies an edit. Choices among one tenant's resources, such as SSH keys, go with that tenant. */
+export function changedValues(fields: readonly Field[], before: Values, changes: Values): Values {
+  const { tenant = before.tenant } = changes
+  const owned = tenant === before.tenant ? [] : fields.filter(({ isOwned }) => isOwned)
+  return { ...before, ...initialValues(owned), ...changes }
+}
+
 /** Whether a field is part of the form with these values. */
 export const isVisible = (field: Field, values: Values): boolean => field.when?.(values) ?? true
 

@@ -8,7 +8,6 @@ import {
   callApi,
   createNotificationTarget,
   deleteNotificationTarget,
-  getNotificationTarget,
   setNotificationTargetSecrets,
   testNotificationTarget,
   updateNotificationTarget,
@@ -20,6 +19,7 @@ import {
   editAction,
   type Managed,
   type ResourceForm,
+  sameResource,
 } from '../actions/index.ts'
 import { cli, type Field, flagValue, type Values } from '../forms/index.ts'
 
@@ -175,7 +175,6 @@ const FORM: ResourceForm<NotificationTarget, { readonly notificationTarget?: Not
     noun: 'notification target',
     command: 'notification-target',
     isClusterWide: true,
-    get: getNotificationTarget,
     create: createNotificationTarget,
     update: updateNotificationTarget,
     rowOf: ({ notificationTarget }) => notificationTarget,
@@ -241,7 +240,8 @@ function withSecrets<Row extends Managed>(
 
       const secrets = secretsOf(values, currentOf?.(row))
       if (!dryRun && Object.keys(secrets).length > 0) {
-        await callApi(setNotificationTargetSecrets, { ...secrets, name: nameOf(row, values) })
+        const target = { name: nameOf(row, values), expectedUid: currentOf?.(row).meta.uid ?? '' }
+        await callApi(setNotificationTargetSecrets, { ...secrets, ...target })
       }
 
       return outcome
@@ -258,8 +258,8 @@ export const TARGET_ACTIONS: readonly Action<NotificationTarget>[] = [
     done: 'accepted the test message',
     method: 'TestNotificationTarget',
     commandOf: ({ meta }) => cli('notification-target test', [meta.name]),
-    async run({ meta: { name } }, _, dryRun) {
-      if (!dryRun) await callApi(testNotificationTarget, { name })
+    async run({ meta }, _, dryRun) {
+      if (!dryRun) await callApi(testNotificationTarget, { name: meta.name, ...sameResource(meta) })
       return 'gets a test message'
     },
   },
@@ -271,9 +271,15 @@ export const TARGET_ACTIONS: readonly Action<NotificationTarget>[] = [
     isForOne: true,
     fieldsOf: ([target]) => (target?.spec.sender ? EMAIL_SECRETS : WEBHOOK_SECRETS),
     commandOf: ({ meta }, values) => secretsCommand(meta.name, values),
-    async run({ meta: { name } }, values, dryRun) {
+    async run({ meta }, values, dryRun) {
       const entered = Object.fromEntries(Object.entries(values).filter(([, value]) => value))
-      await callApi(setNotificationTargetSecrets, { ...entered, name, dryRun })
+      await callApi(setNotificationTargetSecrets, {
+        ...entered,
+        name: meta.name,
+        dryRun,
+        ...sameResource(meta),
+      })
+
       return 'uses these secrets for the next delivery'
     },
   },

@@ -96,13 +96,17 @@ export async function callApiTimed<Question extends object, Answer>(
   }
 }
 
+/** A page can be minutes old, so a request has to name each precondition that its method has. */
+type WithPreconditions<Question> = Question &
+  Required<Pick<Question, keyof Question & ('expectedUid' | 'expectedGeneration')>>
+
 /** Calls a method. Throws `ApiCallError`. */
 export async function callApi<Question extends object, Answer>(
   method: Method<Question, Answer>,
-  question: Question,
+  question: NoInfer<WithPreconditions<Question>>,
   signal?: AbortSignal,
 ): Promise<Answer> {
-  return (await callApiTimed(method, question, signal)).answer
+  return (await callApiTimed<Question, Answer>(method, question, signal)).answer
 }
 
 /** Calls a method and returns its proto3 JSON, parts of which can be sent back as they are. */

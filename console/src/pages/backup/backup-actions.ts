@@ -9,7 +9,7 @@ import {
   serverNow,
   verifyBackup,
 } from '@keelson/shared/web'
-import { type Action, labelsAction, type Managed } from '../../actions/index.ts'
+import { type Action, labelsAction, type Managed, sameResource } from '../../actions/index.ts'
 import { countWithNoun } from '../../format.ts'
 import {
   cli,
@@ -157,7 +157,16 @@ export const BACKUP_ACTIONS: readonly Action<Backup>[] = [
         start: Boolean(start),
       }),
     async run({ meta }, { disk = '', name = '', start, storageClass = '' }, dryRun) {
-      const request = { backup: meta.name, name, disk, storageClass, start: Boolean(start), dryRun }
+      const request = {
+        backup: meta.name,
+        name,
+        disk,
+        storageClass,
+        start: Boolean(start),
+        dryRun,
+        ...sameResource(meta),
+      }
+
       const { app, notes, virtualMachine } = await callApi(restoreBackup, request)
       const noun = app ? 'app' : 'volume'
       return [`to the new ${virtualMachine ? 'VM' : noun} ${name}`, ...notes].join('; ')
@@ -169,9 +178,9 @@ export const BACKUP_ACTIONS: readonly Action<Backup>[] = [
     done: 'started',
     method: 'VerifyBackup',
     commandOf: ({ meta }) => cli('backup verify', [meta.name]),
-    async run({ meta: { name }, status }, _, dryRun) {
+    async run({ meta, status }, _, dryRun) {
       if (status.phase !== 'Ready') throw new Error(`is ${status.phase}, not Ready`)
-      if (!dryRun) await callApi(verifyBackup, { name })
+      if (!dryRun) await callApi(verifyBackup, { name: meta.name, ...sameResource(meta) })
       return 'is read from the target, and its checksums are compared'
     },
   },
@@ -182,8 +191,8 @@ export const BACKUP_ACTIONS: readonly Action<Backup>[] = [
     appliesTo: ({ status }) => status.formerTenant !== undefined,
     fieldsOf: () => [{ ...TENANT_FIELD, placeholder: 'The new owner', required: true }],
     commandOf: ({ meta }, { tenant }) => cli('backup update', [meta.name], { owner: tenant }),
-    async run({ meta: { name } }, { tenant = '' }, dryRun) {
-      await callApi(assignBackup, { name, tenant, dryRun })
+    async run({ meta }, { tenant = '' }, dryRun) {
+      await callApi(assignBackup, { name: meta.name, tenant, dryRun, ...sameResource(meta) })
       return `belongs to tenant ${tenant}, who can restore and delete it`
     },
   },
@@ -194,8 +203,8 @@ export const BACKUP_ACTIONS: readonly Action<Backup>[] = [
     method: 'DeleteBackup',
     loses: true,
     commandOf: ({ meta }) => cli('backup delete', [meta.name]),
-    async run({ meta: { name }, spec }, _, dryRun) {
-      await callApi(deleteBackup, { name, dryRun })
+    async run({ meta, spec }, _, dryRun) {
+      await callApi(deleteBackup, { name: meta.name, dryRun, ...sameResource(meta) })
       return `is removed from ${spec.target}; other backups stay restorable`
     },
   },

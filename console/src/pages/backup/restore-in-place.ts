@@ -26,7 +26,10 @@ export const RESTORE_IN_PLACE: Action<Backup> = {
     cli('backup restore', [meta.name], { 'in-place': true, restart: Boolean(restart) }),
   async run({ meta, spec }, { restart }, dryRun, { requestId = '' }) {
     const name = spec.virtualMachine
-    const request = { name, backup: meta.name, restart: Boolean(restart), requestId, dryRun }
+
+    // The coordinator refuses a VM that the backup is not of.
+    const source = { name, expectedUid: '', backup: meta.name }
+    const request = { ...source, restart: Boolean(restart), requestId, dryRun }
     const { overwrittenVolumes, virtualMachine } = await callApi(rollbackVirtualMachine, request)
     if (overwrittenVolumes.length === 0) return 'was already requested; see Tasks'
 

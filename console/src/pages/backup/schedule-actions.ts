@@ -4,11 +4,10 @@ import {
   callApi,
   createSchedule,
   deleteSchedule,
-  getSchedule,
   runSchedule,
   updateSchedule,
 } from '@keelson/shared/web'
-import { type Action, type Managed, writeIfUnchanged } from '../../actions/index.ts'
+import { type Action, type Managed, sameResource, sameSpec } from '../../actions/index.ts'
 import { countWithNoun, formatDateTime } from '../../format.ts'
 import { cli, nameField, TENANT_FIELD } from '../../forms/index.ts'
 import { scheduleFields, scheduleFlags, scheduleSpec } from './schedule-form.ts'
@@ -49,8 +48,13 @@ export const SCHEDULE_ACTIONS: readonly Action<Schedule>[] = [
         : [],
     commandOf: ({ meta }, { release }) =>
       cli('schedule run', [meta.name], { 'release-held': Boolean(release) }),
-    run: ({ meta: { name } }, { release }, dryRun) =>
-      callApi(runSchedule, { name, dryRun, releaseHeld: Boolean(release) }).then(preview),
+    run: ({ meta }, { release }, dryRun) =>
+      callApi(runSchedule, {
+        name: meta.name,
+        dryRun,
+        releaseHeld: Boolean(release),
+        ...sameResource(meta),
+      }).then(preview),
   },
   {
     title: 'Edit',
@@ -61,13 +65,9 @@ export const SCHEDULE_ACTIONS: readonly Action<Schedule>[] = [
     fieldsOf: ([schedule]) => scheduleFields(schedule?.spec),
     commandOf: ({ meta, spec }, values) =>
       cli('schedule update', [meta.name], scheduleFlags(scheduleSpec(values), spec)),
-    run(schedule, values, dryRun) {
-      const { name } = schedule.meta
-      const read = async () => (await callApi(getSchedule, { name })).schedule
-      return writeIfUnchanged('schedule', schedule, read, (expectedResourceVersion) => {
-        const request = { name, spec: scheduleSpec(values), expectedResourceVersion, dryRun }
-        return callApi(updateSchedule, request).then(preview)
-      })
+    run({ meta }, values, dryRun) {
+      const request = { name: meta.name, spec: scheduleSpec(values), dryRun, ...sameSpec(meta) }
+      return callApi(updateSchedule, request).then(preview)
     },
   },
   {
@@ -75,8 +75,8 @@ export const SCHEDULE_ACTIONS: readonly Action<Schedule>[] = [
     done: 'deleted',
     method: 'DeleteSchedule',
     commandOf: ({ meta }) => cli('schedule delete', [meta.name]),
-    async run({ meta: { name } }, _, dryRun) {
-      await callApi(deleteSchedule, { name, dryRun })
+    async run({ meta }, _, dryRun) {
+      await callApi(deleteSchedule, { name: meta.name, dryRun, ...sameResource(meta) })
       return 'runs no more; its snapshots and backups are kept'
     },
   },

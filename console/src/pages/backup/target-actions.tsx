@@ -1,5 +1,10 @@
 /** Forms that create, edit, scan and delete backup targets. */
-import { type BackupTarget, type BackupTargetSpec, parseSize } from '@keelson/shared/model'
+import {
+  type BackupTarget,
+  type BackupTargetSpec,
+  type ObjectMeta,
+  parseSize,
+} from '@keelson/shared/model'
 import {
   callApi,
   createBackupTarget,
@@ -10,7 +15,13 @@ import {
   updateBackupTarget,
 } from '@keelson/shared/web'
 import type { JSX } from 'preact'
-import type { Action, Managed } from '../../actions/index.ts'
+import {
+  type Action,
+  type Managed,
+  sameResource,
+  sameSpec,
+  withEffects,
+} from '../../actions/index.ts'
 import { useQuery } from '../../data/index.ts'
 import {
   cli,
@@ -167,12 +178,13 @@ function flagsOf(name: string, values: Values): Flags {
   }
 }
 
-async function sendSecrets(name: string, values: Values, dryRun: boolean): Promise<void> {
+async function sendSecrets(meta: ObjectMeta, values: Values, dryRun: boolean): Promise<void> {
   const { accessKeyId = '', existingKey = '', newKey = '', secretAccessKey = '' } = values
   const recoveryKey = hasNewKey(values) ? newKey : existingKey.trim().toLowerCase()
   if (recoveryKey || accessKeyId || secretAccessKey) {
     await callApi(setBackupTargetSecrets, {
-      name,
+      name: meta.name,
+      ...sameResource(meta),
       recoveryKey,
       accessKeyId,
       secretAccessKey,
@@ -192,8 +204,12 @@ export const CREATE_TARGET: Action<Managed> = {
   commandOf: (_, { name = '', ...values }) =>
     cli('backup-target create', [name], flagsOf(name, values)),
   async run(_, { name = '', ...values }, dryRun) {
-    await callApi(createBackupTarget, { name, spec: specOf(values), dryRun })
-    if (!dryRun) await sendSecrets(name, values, false)
+    const { backupTarget } = await callApi(createBackupTarget, {
+      name,
+      spec: specOf(values),
+      dryRun,
+    })
+    if (!dryRun) await sendSecrets(backupTarget!.meta, values, false)
     return `a node checks ${name} before it becomes Ready`
   },
 }
@@ -211,9 +227,14 @@ export const TARGET_ACTIONS: readonly Action<BackupTarget>[] = [
     ],
     commandOf: ({ meta: { name } }, values) =>
       cli('backup-target update', [name], flagsOf(name, values)),
-    async run({ meta: { name } }, values, dryRun) {
-      await callApi(updateBackupTarget, { name, spec: specOf(values), dryRun })
-      await sendSecrets(name, values, dryRun)
+    async run({ meta }, values, dryRun) {
+      await callApi(updateBackupTarget, {
+        name: meta.name,
+        spec: specOf(values),
+        dryRun,
+        ...sameSpec(meta),
+      })
+      await sendSecrets(meta, values, dryRun)
       return 'uses these settings for new jobs'
     },
   },
@@ -224,8 +245,15 @@ export const TARGET_ACTIONS: readonly Action<BackupTarget>[] = [
     fieldsOf: () => [{ name: 'readData', label: 'Read all data', kind: 'flag' }],
     commandOf: ({ meta }, { readData }) =>
       cli('backup-target scan', [meta.name], { 'read-data': Boolean(readData) }),
-    async run({ meta: { name } }, { readData }, dryRun) {
-      if (!dryRun) await callApi(scanBackupTarget, { name, readData: Boolean(readData) })
+    async run({ meta }, { readData }, dryRun) {
+      if (!dryRun) {
+        await callApi(scanBackupTarget, {
+          name: meta.name,
+          readData: Boolean(readData),
+          ...sameResource(meta),
+        })
+      }
+
       return 'is checked, and backups that the cluster does not list are imported'
     },
   },
@@ -234,8 +262,11 @@ export const TARGET_ACTIONS: readonly Action<BackupTarget>[] = [
     done: 'started',
     method: 'ScanBackupTarget',
     commandOf: ({ meta }) => cli('backup-target take-over', [meta.name]),
-    async run({ meta: { name } }, _, dryRun) {
-      if (!dryRun) await callApi(scanBackupTarget, { name, takeOver: true })
+    async run({ meta }, _, dryRun) {
+      if (!dryRun) {
+        await callApi(scanBackupTarget, { name: meta.name, takeOver: true, ...sameResource(meta) })
+      }
+
       return 'accepts backups from this cluster only; other clusters can still restore'
     },
   },
@@ -245,9 +276,17 @@ export const TARGET_ACTIONS: readonly Action<BackupTarget>[] = [
     method: 'DeleteBackupTarget',
     loses: true,
     commandOf: ({ meta }) => cli('backup-target delete', [meta.name]),
-    async run({ meta: { name } }, _, dryRun) {
-      await callApi(deleteBackupTarget, { name, dryRun })
-      return 'keeps its data, but the cluster forgets its backups and its recovery key'
+    async run({ meta }, _, dryRun) {
+      const response = await callApi(deleteBackupTarget, {
+        name: meta.name,
+        dryRun,
+        ...sameResource(meta),
+      })
+
+      return withEffects(
+        'keeps its data, but the cluster forgets its backups and its recovery key',
+        response,
+      )
     },
   },
 ]

@@ -4,7 +4,6 @@ import {
   createFloatingIp,
   deleteFloatingIp,
   type GetFloatingIpResponse,
-  getFloatingIp,
   updateFloatingIp,
 } from '@keelson/shared/web'
 import {
@@ -39,7 +38,6 @@ const FORM: ResourceForm<FloatingIp, GetFloatingIpResponse> = {
   kind: 'FloatingIp',
   noun: 'floating IP',
   command: 'floating-ip',
-  get: getFloatingIp,
   create: createFloatingIp,
   update: updateFloatingIp,
   rowOf: ({ floatingIp }) => floatingIp,

@@ -1,7 +1,14 @@
 /** The dialogs that create, edit and delete bridges. Their rows are named "node/bridge". */
 import { type Bridge, localName } from '@keelson/shared/model'
 import { callApi, createBridge, deleteBridge, updateBridge } from '@keelson/shared/web'
-import type { Action, Field, Managed, Values } from '../../actions/index.ts'
+import {
+  type Action,
+  type Field,
+  type Managed,
+  sameResource,
+  sameSpec,
+  type Values,
+} from '../../actions/index.ts'
 import { applyCommand, cli, flagValue, listOf, rowsOf } from '../../forms/index.ts'
 
 const BOND_COLUMNS: readonly Field[] = [
@@ -107,8 +114,8 @@ export const BRIDGE_ACTIONS: readonly Action<Bridge>[] = [
       const { bridge } = await callApi(updateBridge, {
         name: localName(meta.name),
         spec: specOf(values, spec),
-        expectedGeneration: meta.generation,
         dryRun,
+        ...sameSpec(meta),
       })
 
       return `has ${uplinksOf(bridge!)}`
@@ -125,6 +132,7 @@ export const BRIDGE_ACTIONS: readonly Action<Bridge>[] = [
         name: localName(bridge.meta.name),
         node: bridge.spec.node,
         dryRun,
+        ...sameResource(bridge.meta),
       })
 
       return `releases ${uplinksOf(bridge)}`

@@ -4,7 +4,6 @@ import {
   createLoadBalancer,
   deleteLoadBalancer,
   type GetLoadBalancerResponse,
-  getLoadBalancer,
   updateLoadBalancer,
 } from '@keelson/shared/web'
 import {
@@ -63,7 +62,6 @@ const FORM: ResourceForm<LoadBalancer, GetLoadBalancerResponse> = {
   kind: 'LoadBalancer',
   noun: 'load balancer',
   command: 'load-balancer',
-  get: getLoadBalancer,
   create: createLoadBalancer,
   update: updateLoadBalancer,
   rowOf: ({ loadBalancer }) => loadBalancer,

@@ -4,7 +4,6 @@ import {
   createRouter,
   deleteRouter,
   type GetRouterResponse,
-  getRouter,
   updateRouter,
 } from '@keelson/shared/web'
 import {
@@ -42,7 +41,6 @@ const FORM: ResourceForm<Router, GetRouterResponse> = {
   kind: 'Router',
   noun: 'router',
   command: 'router',
-  get: getRouter,
   create: createRouter,
   update: updateRouter,
   rowOf: ({ router }) => router,

@@ -25,7 +25,9 @@ function Planned({ bytesPerSecond, node }: Props) {
     <QueryView of={answer} computes>
       {({ blockers, deletions, expiresAt, planId = '', steps }) => {
         const drain = async () => {
-          await callApi(drainNode, { name: node, planId, bandwidthBytesPerSecond: bytesPerSecond })
+          // The plan's ID is the precondition.
+          const planned = { name: node, planId, expectedUid: '' }
+          await callApi(drainNode, { ...planned, bandwidthBytesPerSecond: bytesPerSecond })
 
           // Leave the page: a refreshed plan would show the running moves as blockers.
           location.hash = routeHref('hosts', node)

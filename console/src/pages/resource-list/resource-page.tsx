@@ -1,5 +1,5 @@
 /** A list page with a detail panel, built from a short description of the resource. */
-import { CODE, type Method } from '@keelson/shared/web'
+import type { Method } from '@keelson/shared/web'
 import type { ComponentChildren, ComponentType, JSX } from 'preact'
 import { ActionButtons, type Managed } from '../../actions/index.ts'
 import { Facts, type ListColumn, QueryView, State } from '../../components/index.ts'
@@ -100,21 +100,18 @@ function ResourceDetail<Row extends Managed, Listed extends PagedListResponse, G
     on: resource.source.on,
   })
 
-  const row =
-    answer.value && answer.error?.code !== CODE.notFound ? resource.rowOf(answer.value) : undefined
+  const row = answer.value && resource.rowOf(answer.value)
 
   return (
     <Detail page={resource.page} name={name} said={row && resource.stateOf?.(row)}>
-      <QueryView of={answer}>
+      <QueryView of={answer} noun={noun}>
         {() =>
-          row ? (
+          row && (
             <>
               <ActionButtons actions={actions} rows={[row]} noun={noun} small />
               <Facts of={properties.map(([title, value]) => [title, value(row)])} />
               {Sections && <Sections of={row} />}
             </>
-          ) : (
-            <p class="note">This {noun} has been deleted.</p>
           )
         }
       </QueryView>

@@ -1,6 +1,6 @@
 /** The page of one VM. */
 import type { VirtualMachine } from '@keelson/shared/model'
-import { CODE, getVirtualMachine } from '@keelson/shared/web'
+import { getVirtualMachine } from '@keelson/shared/web'
 import type { JSX } from 'preact'
 import { ActionButtons, VM_ACTIONS } from '../../actions/index.ts'
 import { Charts } from '../../charts/index.ts'
@@ -18,7 +18,7 @@ import { Summary } from './summary.tsx'
 
 export function VmPage({ name }: { readonly name: string }): JSX.Element {
   const answer = useQuery(getVirtualMachine, { name }, { on: ['vm', 'node', 'volume'] })
-  const vm = answer.error?.code === CODE.notFound ? undefined : answer.value?.virtualMachine
+  const vm = answer.value?.virtualMachine
   usePageKeys((key) => {
     if (key === 'Escape') location.hash = selectionHref('machines')
   })
@@ -37,8 +37,8 @@ export function VmPage({ name }: { readonly name: string }): JSX.Element {
         </span>
       </header>
       <div class="vm-toolbar">
-        <QueryView of={answer}>
-          {() => (vm ? <Toolbar of={vm} /> : <p class="note">This VM has been deleted.</p>)}
+        <QueryView of={answer} noun="VM">
+          {() => vm && <Toolbar of={vm} />}
         </QueryView>
       </div>
       {vm && <Sections of={vm} />}
