@@ -107,6 +107,28 @@ it.each<[string, Variables, string?]>([
   expect(await attempt(change, replace)).toContain(message)
 })
 
+it('does not replace a VM whose new volume has the name of a detached one', async () => {
+  await using own = await createWorkspace({ KEELSON_CONFIG: cluster.config })
+  const write = (...disks: string[]) =>
+    own.write(`${REQUIRED_PROVIDERS}
+      resource "keelson_virtual_machine" "git" {
+        name       = "git"
+        run_policy = "halted"
+        disks      = [for name in ${JSON.stringify(disks)} : {
+          name = name, new_volume = { spec = { size_bytes = "1GiB" } }
+        }]
+      }`)
+
+  for (const disks of [['root', 'logs'], ['root']]) {
+    await write(...disks)
+    expect(await own.run('apply -auto-approve')).toMatchObject({ code: 0 })
+  }
+
+  await write('root', 'logs')
+  const { code, stderr } = await own.run('plan -replace=keelson_virtual_machine.git')
+  expect([code, stderr]).toEqual([1, expect.stringContaining('"git-logs" outlives the old VM')])
+})
+
 it("the plan for a VM update shows the VM's address as a known value", async () => {
   expect(await attempt({ label: 'b', vcpus: 2, computed: 'vcpus' })).toBe('')
 })

@@ -16,7 +16,11 @@ import (
 // preview dry-runs calls. A refusal is only a warning if the plan's other changes can resolve it.
 func (r managed) preview(ctx context.Context, resp *resource.ModifyPlanResponse, calls ...call) {
 	for _, one := range calls {
-		_, err := r.cluster.dryRun(ctx, one)
+		response, err := r.cluster.dryRun(ctx, one)
+		for _, effect := range response.Object("effects").Objects("items") {
+			resp.Diagnostics.AddWarning("This change also affects "+effect.Text("subject"), effect.Text("message"))
+		}
+
 		err = r.cluster.rehearse(ctx, one, err)
 
 		// Other kinds also depend on resources that they do not name, such as a default target.
@@ -77,7 +81,7 @@ func (r managed) previewReplacement(
 	r.cluster.rehearsal.mayGainRoom.Store(true)
 
 	r.preview(ctx, resp, call{"Delete" + r.message, requestFor(item, nil)})
-	return refuseKeptVolumes(item, plan)
+	return r.refuseKeptVolumes(ctx, item, plan)
 }
 
 // previewDeletion fails the plan for a protected resource, before the apply deletes its users.
@@ -117,12 +121,9 @@ func (r managed) previewNamesake(
 	return r.previewReplacement(ctx, namesake, plan.With(api.Object{"tenant": tenant}), resp)
 }
 
-// refuseKeptVolumes fails if a new VM would create a volume that the old one leaves behind.
-func refuseKeptVolumes(old, plan api.Object) error {
-	if plan["tenant"] != old["tenant"] {
-		return nil
-	}
-
+// refuseKeptVolumes fails if a new VM would create a volume that exists and does not go with the
+// old VM. The apply would delete the old VM, and then be unable to create the new one.
+func (r managed) refuseKeptVolumes(ctx context.Context, old, plan api.Object) error {
 	for _, disk := range plan.Objects("disks") {
 		if disk["new_volume"] == nil {
 			continue
@@ -131,21 +132,28 @@ func refuseKeptVolumes(old, plan api.Object) error {
 		if name == "" {
 			name = plan.Text("name") + "-" + disk.Text("name")
 		}
-
-		if slices.Contains(keptVolumes(old), name) {
-			return fmt.Errorf("volume %q outlives the old VM, so the new one cannot create it.\n\n"+
-				"To attach it to the new VM, write volume = %q in place of the new_volume of disk %q.",
-				name, name, disk["name"])
+		if plan.Text("tenant") == old.Text("tenant") && slices.Contains(ownedVolumes(old), name) {
+			continue
 		}
+
+		_, err := r.cluster.call(ctx, "GetVolume", api.Object{"name": plan.Text("tenant") + "/" + name})
+		if api.HasCode(err, codes.NotFound) || api.HasCode(err, codes.InvalidArgument) {
+			continue
+		}
+		if err != nil {
+			return err
+		}
+		return fmt.Errorf("volume %q outlives the old VM, so the new one cannot create it.\n\n"+
+			"To attach it to the new VM, write volume = %q in place of the new_volume of disk %q.",
+			name, name, disk["name"])
 	}
 	return nil
 }
 
-func keptVolumes(vm api.Object) (names []string) {
+// ownedVolumes lists the volumes that are deleted with a VM.
+func ownedVolumes(vm api.Object) (names []string) {
 	for _, disk := range vm.Objects("disks") {
-		if source := disk.Object("new_volume"); source == nil {
-			names = append(names, localName(disk.Text("volume")))
-		} else if source["keep"] == true {
+		if source := disk.Object("new_volume"); source != nil && source["keep"] != true {
 			names = append(names, localName(source.Text("name")))
 		}
 	}
