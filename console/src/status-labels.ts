@@ -96,9 +96,10 @@ export function subjectHref(subject: string): string | undefined {
   return page && id ? routeHref(page, id) : undefined
 }
 
-/** The number of VMs and replicated volumes that a loss would stop. */
-export function stopCount({ breakCount, unprotectedCount = 0 }: GuaranteeCheck): number {
-  return breakCount + unprotectedCount
+/** The number of VMs and volumes that a loss would stop. */
+export function stopCount(check: GuaranteeCheck): number {
+  const { breakCount, unprotectedCount = 0, unreplicatedCount = 0 } = check
+  return breakCount + unprotectedCount + unreplicatedCount
 }
 
 /** The worst outcome of these losses. Large clusters are checked only for capacity. */

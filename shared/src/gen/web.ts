@@ -6167,6 +6167,7 @@ const GuaranteeCheckShape: Shape = {
   shortages: [() => ShortageShape],
   manualFailoverCount: { maybe: 0 },
   unprotectedCount: { maybe: 0 },
+  unreplicatedCount: { maybe: 0 },
 }
 
 const GuaranteeShape: Shape = {

@@ -118,6 +118,13 @@ function proofView(response: VerifyGuaranteesResponse, full: boolean): View {
       const held = broken.length === 0 ? 'All hold' : `${holding.length} of ${checks.length} hold`
       to.line(`${held} at revision ${resourceVersion}.`, broken.length === 0 ? 'good' : 'bad')
 
+      if (checks.some((check) => check.unreplicatedCount)) {
+        to.line(
+          'Some volumes would lose their only replica; see keelson cluster status.',
+          'warning',
+        )
+      }
+
       if (checks.some((check) => check.manualFailoverCount || check.unprotectedCount)) {
         to.line(
           'Some VMs would not fail over automatically; see keelson cluster status.',

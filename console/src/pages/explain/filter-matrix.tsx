@@ -47,7 +47,7 @@ export function FilterMatrix({
     <div class="line" key={title}>
       <span>{title}</span>
       {isPicture ? (
-        <span class="cells">
+        <span class="filter-cells">
           {candidates.map((one) => (
             <Cell
               key={one.node}
@@ -131,7 +131,7 @@ function Racks({ of }: { readonly of: readonly Candidate[] }) {
   return (
     <div class="line racks-below">
       <span />
-      <span class="cells">
+      <span class="filter-cells">
         {[...Map.groupBy(of, ({ rack }) => rack)].map(([rack, inside]) => (
           <em key={rack} style={{ flex: inside.length }}>
             {rack || '–'}

@@ -14,6 +14,13 @@ interface Props {
   readonly of: Operation
 }
 
+/** Operations that start moves do not take them back. */
+const AFTER_CANCELLATION: Partial<Record<Operation['kind'], string>> = {
+  NodeDrain: 'starts no more moves; the running ones finish, and the node stays cordoned',
+  PoolDrain: 'starts no more moves; the running ones finish, and the pool stays cordoned',
+  Rebalance: 'starts no more moves; the running ones finish',
+}
+
 const CANCEL: Action<Operation> = {
   title: 'Cancel task',
   done: 'cancelled',
@@ -22,7 +29,8 @@ const CANCEL: Action<Operation> = {
   async run(task, _, dryRun) {
     const { deletions } = await callApi(cancelOperation, { name: task.meta.name, dryRun })
     const deleted = [...(deletions?.volumes ?? []), ...(deletions?.snapshots ?? [])]
-    return deleted.length > 0 ? `stops, and deletes ${deleted.join(', ')}` : 'stops'
+    const outcome = AFTER_CANCELLATION[task.kind] ?? 'stops'
+    return deleted.length > 0 ? `${outcome}, and deletes ${deleted.join(', ')}` : outcome
   },
 }
 

@@ -31,6 +31,8 @@ export interface LossVerdict {
   /** The volumes that become unavailable, followed by the VMs that cannot restart. */
   readonly breaks: readonly Impact[]
   readonly shortages: readonly Shortage[]
+  /** The number of volumes that lose their only replica, which no guarantee covers. */
+  readonly unreplicatedCount: number
   /** Where each VM would restart, by name. */
   readonly restarts: ReadonlyMap<string, number>
 }
@@ -75,6 +77,7 @@ export function evaluateLoss(
     summary: breaks.length === 0 ? describeSurvival(outcome) : describeFailure(outcome),
     breaks,
     shortages,
+    unreplicatedCount: volumes.unreplicated,
     restarts: failover.packing.nodes,
   }
 }
@@ -96,12 +99,14 @@ interface VolumeVerdicts {
   readonly breaks: readonly Impact[]
   /** The number of volumes that stay usable with fewer replicas. */
   readonly reduced: number
+  /** The number of volumes that lose their only replica. */
+  readonly unreplicated: number
 }
 
 /**
  * Lists the volumes that a loss of nodes makes unusable (`breaks`), and counts those that stay
- * usable with fewer replicas (`reduced`). Skips single-replica volumes, which no guarantee covers,
- * and volumes that were unusable before the loss.
+ * usable with fewer replicas (`reduced`). Only counts single-replica volumes, which no guarantee
+ * covers, and skips volumes that were unusable before the loss.
  */
 function evaluateVolumes(
   fleet: Fleet,
@@ -111,9 +116,8 @@ function evaluateVolumes(
 ): VolumeVerdicts {
   const breaks: Impact[] = []
   let reduced = 0
+  let unreplicated = 0
   for (const volume of volumes) {
-    if (hasSingleReplica(volume)) continue
-
     const copies = rules.copies(volume.name)
     const alreadyUnusable =
       rules.offline && !evaluateVolumeSurvival(fleet, volume, copies, rules.offline).usable
@@ -122,6 +126,8 @@ function evaluateVolumes(
     const survival = evaluateVolumeSurvival(fleet, volume, copies, lost)
     if (survival.usable) {
       if (survival.replicas < survival.total) reduced++
+    } else if (hasSingleReplica(volume)) {
+      unreplicated++
     } else {
       breaks.push({
         subject: `volume/${volume.name}`,
@@ -131,7 +137,7 @@ function evaluateVolumes(
     }
   }
 
-  return { breaks, reduced }
+  return { breaks, reduced, unreplicated }
 }
 
 function hasSingleReplica({ pools }: PlacedVolume): boolean {
@@ -260,6 +266,8 @@ function describeSurvival({ fleet, failover, loss, vms, volumes }: LossOutcome):
     parts.push(`${plural(volumes.reduced, 'volume')} ${verb} data and quorum with fewer replicas`)
   }
 
+  parts.push(...describeUnreplicated(volumes))
+
   if (vms.uncovered > 0) {
     const verb = vms.uncovered === 1 ? 'stops' : 'stop'
     parts.push(`${plural(vms.uncovered, 'VM')} without a guarantee ${verb}`)
@@ -327,7 +335,14 @@ function describeFailure({ breaks, failover, loss, vms, shortages, volumes }: Lo
     parts.push(`${plural(volumes.breaks.length, 'replicated volume')} cannot be used`)
   }
 
+  parts.push(...describeUnreplicated(volumes))
   return `${loss.name}: ${parts.join('; ') || plural(breaks.length, 'break')}`
+}
+
+function describeUnreplicated({ unreplicated: count }: VolumeVerdicts): string[] {
+  return count === 0
+    ? []
+    : [`${plural(count, 'volume loses its', 'volumes lose their')} only replica`]
 }
 
 /** Formats the missing amount of a resource with its unit. `resource` is its name in the API. */

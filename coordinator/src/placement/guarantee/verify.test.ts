@@ -43,6 +43,15 @@ describe('verifying that a cluster survives the loss of any rack', () => {
     ])
   })
 
+  it('says that a volume loses its only replica, although no guarantee covers it', () => {
+    const fleet = createTestFleet(FOUR)
+    putVolume(fleet, 'scratch', 1, ['n3'])
+    expect(told(fleet)).toContain('holds: rack=b: 1 volume loses its only replica')
+
+    const { checks } = verifyLoss(fleet, createTestRules(), 'rack')
+    expect(checks.map(({ unreplicatedCount }) => unreplicatedCount)).toEqual([0, 1, 0])
+  })
+
   it('passes without assigned failover nodes if there is enough free capacity', () => {
     const fleet = createTestFleet(FOUR)
     putVm(fleet, 'web', 10, 'n1')

@@ -103,7 +103,7 @@ export function checkGuarantee(
       ? ` (one of the ${checks.length} fullest of ${combinationCountText} sets)`
       : ''
 
-  return checks.map(({ breaks, domains, holds, shortages, summary }) => ({
+  return checks.map(({ breaks, domains, holds, shortages, summary, unreplicatedCount }) => ({
     guarantee: { failureDomain, losses, ...otherSettings },
     domains,
     holds,
@@ -111,6 +111,7 @@ export function checkGuarantee(
     breaks,
     breakCount: breaks.length,
     shortages,
+    ...(unreplicatedCount > 0 && { unreplicatedCount }),
   }))
 }
 

@@ -121,6 +121,7 @@ export const guaranteeCheckCodec = to.record<pb.GuaranteeCheck, model.GuaranteeC
   shortages: to.list(shortageCodec),
   manualFailoverCount: to.optional(to.number),
   unprotectedCount: to.optional(to.number),
+  unreplicatedCount: to.optional(to.number),
 })
 
 export const whatIfResultCodec = to.record<pb.WhatIfResult, model.WhatIfResult>({

@@ -213,6 +213,8 @@ export interface GuaranteeCheck {
    * `holds`. Set only by VerifyGuarantees.
    */
   readonly unprotectedCount?: number
+  /** Volumes that lose their only replica; absent for none. This does not affect `holds`. */
+  readonly unreplicatedCount?: number
 }
 
 /** What one step would do. */

@@ -899,7 +899,11 @@ export interface GuaranteeCheck {
    * VMs outside the guarantee that stop, such as pinned or unreplicated ones. This does not affect
    * `holds`. Set only by VerifyGuarantees.
    */
-  unprotectedCount?: number | undefined;
+  unprotectedCount?:
+    | number
+    | undefined;
+  /** Volumes that lose their only replica; absent for none. This does not affect `holds`. */
+  unreplicatedCount?: number | undefined;
 }
 
 /** What to prove. */
@@ -4050,6 +4054,7 @@ function createBaseGuaranteeCheck(): GuaranteeCheck {
     shortages: [],
     manualFailoverCount: undefined,
     unprotectedCount: undefined,
+    unreplicatedCount: undefined,
   };
 }
 
@@ -4081,6 +4086,9 @@ export const GuaranteeCheck: MessageFns<GuaranteeCheck> = {
     }
     if (message.unprotectedCount !== undefined) {
       writer.uint32(72).uint32(message.unprotectedCount);
+    }
+    if (message.unreplicatedCount !== undefined) {
+      writer.uint32(80).uint32(message.unreplicatedCount);
     }
     return writer;
   },
@@ -4170,6 +4178,14 @@ export const GuaranteeCheck: MessageFns<GuaranteeCheck> = {
             message.unprotectedCount = reader.uint32();
             continue;
           }
+          case 10: {
+            if (tag !== 80) {
+              break;
+            }
+
+            message.unreplicatedCount = reader.uint32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4207,6 +4223,11 @@ export const GuaranteeCheck: MessageFns<GuaranteeCheck> = {
         : isSet(object.unprotected_count)
         ? globalThis.Number(object.unprotected_count)
         : undefined,
+      unreplicatedCount: isSet(object.unreplicatedCount)
+        ? globalThis.Number(object.unreplicatedCount)
+        : isSet(object.unreplicated_count)
+        ? globalThis.Number(object.unreplicated_count)
+        : undefined,
     };
   },
 
@@ -4239,6 +4260,9 @@ export const GuaranteeCheck: MessageFns<GuaranteeCheck> = {
     if (message.unprotectedCount !== undefined) {
       obj.unprotectedCount = Math.round(message.unprotectedCount);
     }
+    if (message.unreplicatedCount !== undefined) {
+      obj.unreplicatedCount = Math.round(message.unreplicatedCount);
+    }
     return obj;
   },
 
@@ -4258,6 +4282,7 @@ export const GuaranteeCheck: MessageFns<GuaranteeCheck> = {
     message.shortages = object.shortages?.map((e) => Shortage.fromPartial(e)) || [];
     message.manualFailoverCount = object.manualFailoverCount ?? undefined;
     message.unprotectedCount = object.unprotectedCount ?? undefined;
+    message.unreplicatedCount = object.unreplicatedCount ?? undefined;
     return message;
   },
 };
