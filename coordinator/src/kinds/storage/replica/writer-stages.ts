@@ -145,7 +145,7 @@ function isRefusedByEnough(state: StateView, volume: Volume, node: string): bool
  * demoted. The detached or replaced one is therefore told to fail its pending I/O.
  */
 export function separateFrozenPrimaries(state: StateView, volume: Volume): Volume {
-  const { discardingNode, writers = [] } = volume.status
+  const { discardingNode, soleCopies = [], writers = [] } = volume.status
   if (discardingNode !== undefined) return volume
 
   const isComplete = (replica: Replica | undefined): boolean =>
@@ -158,7 +158,8 @@ export function separateFrozenPrimaries(state: StateView, volume: Volume): Volum
     const own = findReplica(volume, node)
     if (!isComplete(own) || !own?.replication?.suspended.includes('fencing')) return false
 
-    const other = activeWriters(volume).find((writer) => writer.node !== node)
+    // The other one's entry outlasts its attachment, as do its writes, which keep the two apart.
+    const other = [...activeWriters(volume), ...soleCopies].find((one) => one.node !== node)
     return other !== undefined && isComplete(findReplica(volume, other.node))
   })
 
