@@ -33,7 +33,10 @@ async function readEgress(
 
   // The controller reaches the API server at a Service's address.
   const NO_PROXY = [exempt, serviceSubnet, '.svc'].filter(Boolean).join(',')
-  const authorities = await runOn(server, 'cat /etc/ssl/certs/ca-certificates.crt')
+
+  // A server that uses only an HTTP mirror need not have ca-certificates.
+  const bundle = '/etc/ssl/certs/ca-certificates.crt'
+  const authorities = await runOn(server, `[ ! -e ${bundle} ] || cat ${bundle}`)
 
   return {
     'keelson-proxy': { HTTP_PROXY, HTTPS_PROXY, NO_PROXY },
