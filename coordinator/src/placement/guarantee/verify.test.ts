@@ -132,7 +132,9 @@ describe('verifying that a cluster survives the loss of any rack', () => {
     putVm(fleet, 'test', 8, 'n2')
 
     const rules = createTestRules({ vms: { test: { failoverMode: 'None' } } })
-    expect(told(fleet, 'rack', 1, rules)[0]).toBe('holds: rack=a: 2 VMs without a guarantee stop')
+    expect(told(fleet, 'rack', 1, rules)[0]).toBe(
+      'holds: rack=a: 1 volume loses its only replica; 2 VMs without a guarantee stop',
+    )
   })
 
   it('restarts a VM only on nodes with its data if the VM requires local replicas', () => {
