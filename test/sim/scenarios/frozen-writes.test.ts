@@ -85,26 +85,30 @@ it('lets a pair of DRBD 8.4 go on without a second primary that dies before its 
     await expectRepaired(scenario)
   }))
 
-it('frees a frozen source of DRBD 8.4 that returns after its target has written and left', () =>
-  runScenario({ drbd: 8 }, async (scenario) => {
-    const { faults, host, run, until } = scenario
-    const [source = '', target = ''] = await shareVolume(scenario, 2)
+it.each(['left', 'rebooted'])(
+  'frees a frozen source of DRBD 8.4 after its target has written and %s',
+  (end) =>
+    runScenario({ drbd: 8 }, async (scenario) => {
+      const { faults, host, run, until } = scenario
+      const [source = '', target = ''] = await shareVolume(scenario, 2)
 
-    const rejoin = faults.isolate(source)
-    const pending = Promise.allSettled([
-      scenario.world.journal.write(findDevice(host(source), 'v')!),
-    ])
+      const rejoin = faults.isolate(source)
+      const pending = Promise.allSettled([
+        scenario.world.journal.write(findDevice(host(source), 'v')!),
+      ])
 
-    await run('DetachVolume', { volume: 'v', node: source })
-    await untilWritten(scenario)
-    await run('DetachVolume', { volume: 'v', node: target })
-    await until(() => statusOf(scenario).writers?.length === 1)
+      await run('DetachVolume', { volume: 'v', node: source })
+      await untilWritten(scenario)
+      await run('DetachVolume', { volume: 'v', node: target })
+      await until(() => statusOf(scenario).writers?.length === 1)
+      if (end === 'rebooted') faults.powerOff(target)()
 
-    rejoin()
-    await until(() => kernelOf(scenario, source)?.role === 'Secondary')
-    expect(await pending).toMatchObject([{ status: 'rejected' }])
-    await expectRepaired(scenario)
-  }))
+      rejoin()
+      await until(() => kernelOf(scenario, source)?.role === 'Secondary')
+      expect(await pending).toMatchObject([{ status: 'rejected' }])
+      await expectRepaired(scenario)
+    }),
+)
 
 it('keeps the frozen source of a migration primary when it meets the third replica first', () =>
   runScenario({}, async (scenario) => {

@@ -148,19 +148,25 @@ export function separateFrozenPrimaries(state: StateView, volume: Volume): Volum
   const { discardingNode, soleCopies = [], writers = [] } = volume.status
   if (discardingNode !== undefined) return volume
 
-  const isComplete = (replica: Replica | undefined): boolean =>
-    replica !== undefined && isFresh(state, replica) && replica.replication?.disk === 'UpToDate'
+  const diskOf = (node: string): string | undefined => {
+    const replica = findReplica(volume, node)
+    return replica && isFresh(state, replica) ? replica.replication?.disk : undefined
+  }
+
+  // A sole copy has every write after its attachment too, and after a boot, when it is Consistent.
+  const hasSoleCopy = soleCopies.some(
+    ({ node, remote }) => !remote && ['UpToDate', 'Consistent'].includes(diskOf(node) ?? ''),
+  )
 
   const frozen = writers.find(({ node, stage }) => {
     // Without a grant, it has completed no write that the other one lacks.
     if (stage === 'Waiting' || stage === 'Attached' || findSoleCopy(volume, node)) return false
 
-    const own = findReplica(volume, node)
-    if (!isComplete(own) || !own?.replication?.suspended.includes('fencing')) return false
+    const { suspended } = findReplica(volume, node)?.replication ?? {}
+    if (diskOf(node) !== 'UpToDate' || !suspended?.includes('fencing')) return false
 
-    // The other one's entry outlasts its attachment, as do its writes, which keep the two apart.
-    const other = [...activeWriters(volume), ...soleCopies].find((one) => one.node !== node)
-    return other !== undefined && isComplete(findReplica(volume, other.node))
+    const other = activeWriters(volume).find((writer) => writer.node !== node)
+    return hasSoleCopy || (other !== undefined && diskOf(other.node) === 'UpToDate')
   })
 
   return frozen ? withStatus(volume, { discardingNode: frozen.node }) : volume
