@@ -1,4 +1,4 @@
-/** The checks of charts and images before `platform install`, and their proxy, with the real Helm and ctr. */
+/** How `platform install` checks and fetches charts and images, with the real Helm and ctr. */
 import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdir, readdir, readFile, rm, symlink, writeFile } from 'node:fs/promises'

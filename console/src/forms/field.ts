@@ -46,7 +46,7 @@ export interface Field {
   readonly placeholder?: string
   readonly options?: readonly (string | Option)[]
   readonly useOptions?: UseOptions
-  /** Its options are the tenant's own, and the coordinator cannot tell another tenant's from them. */
+  /** Its options are the tenant's own, but the coordinator would accept another tenant's. */
   readonly isOwned?: true
   /** For `rows`: the fields of one row, and what a row is called, such as "rule". */
   readonly columns?: readonly Field[]

@@ -1,4 +1,4 @@
-/** Fills in `deletions` and `effects` of every response that has them, without help from its handler. */
+/** Fills in `deletions` and `effects` of every response that has them, for any handler. */
 import { typeOf } from '@keelson/shared/fields'
 import type { ServiceMethods } from '@keelson/shared/grpc'
 import type { Deletions, Effect } from '@keelson/shared/model'

@@ -10,7 +10,7 @@ import type { ConvergenceCheck, Divergence } from '../common/convergence.ts'
 import { withFloatingIpsBound } from '../networks/floating-ip/binding.ts'
 import { floatingIpCheck } from '../networks/floating-ip/convergence.ts'
 import { networkCheck } from '../networks/network/convergence.ts'
-import { reservedIpsBehind } from '../networks/network/floating-ips.ts'
+import { reservedIpsBehind } from '../networks/network/reserved-ips.ts'
 import { upstreamRoutes } from '../networks/network/upstream-routes.ts'
 
 /** The state before a request, and after it. */
@@ -137,7 +137,7 @@ function newFindings<T>(
     }))
 }
 
-/** BGP announces new routes by itself. Without it, the upstream router needs each change by hand. */
+/** BGP announces new routes. Without it, the upstream router needs each change by hand. */
 function routeChanges(change: Change, router: string): readonly Effect[] {
   const [before = [], after = []] = change.map((state) => {
     const record = state.table('router').get(router)

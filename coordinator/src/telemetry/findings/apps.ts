@@ -1,5 +1,5 @@
 /**
- * Reports managed apps that stay unready or whose backups fail, and the layer's failing controllers.
+ * Reports managed apps that stay unready or whose backups fail, and failing layer controllers.
  * They are in Kubernetes, not in the cluster state.
  */
 import { type App, BACKUPS_FAILING, type Condition } from '@keelson/shared/model'

@@ -99,7 +99,7 @@ export interface VolumeStatus extends contract.VolumeStatus {
     readonly excludedNodes: readonly string[]
     /** The source and the target, once the source is known to wait for the target's disk. */
     readonly primaries?: readonly string[]
-    /** The target, while only the source accepts it: from before that one's grant until after it. */
+    /** The target, while only the source accepts it: before and during the source's grant. */
     readonly isolatedNode?: string
   }
   /** The disks that have each write, apart from sole copies; unset for two. */

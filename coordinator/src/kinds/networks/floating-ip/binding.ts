@@ -5,8 +5,8 @@
 import type { FloatingIp } from '@keelson/shared/model'
 import { MAXIMUM_WRITES, type StateView, type Write } from '../../../state/index.ts'
 import type { Decision } from '../../common/command.ts'
-import { reservedIpsBehind, reservedIpsOf } from '../network/floating-ips.ts'
 import { routeToExternal } from '../network/nat.ts'
+import { reservedIpsBehind, reservedIpsOf } from '../network/reserved-ips.ts'
 
 /** The floating IP with its network, if it has none yet and there is a route to its VM. */
 export function bound(state: StateView, ip: FloatingIp): FloatingIp {

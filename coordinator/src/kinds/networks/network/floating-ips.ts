@@ -2,16 +2,12 @@
  * Releases the floating IPs and static routes of a deleted VM, and refuses to remove an interface
  * that one forwards to.
  */
-import type {
-  FloatingAddress,
-  FloatingIp,
-  FloatingIpStatus,
-  VirtualMachine,
-} from '@keelson/shared/model'
-import { createGrouping, type Draft, type StateView } from '../../../state/index.ts'
+import type { FloatingAddress, FloatingIpStatus, VirtualMachine } from '@keelson/shared/model'
+import type { Draft } from '../../../state/index.ts'
 import { refuseOccupied } from '../../common/refuse.ts'
 import { checkFloatingIps } from './dependents.ts'
 import type { RouterRecord } from './records.ts'
+import { reservedIpsOf } from './reserved-ips.ts'
 import { checkStaticRoutes, removeRoutesThrough } from './static-routes.ts'
 
 /** The routers of a VM's networks. */
@@ -100,22 +96,6 @@ export function releaseFloatingIps(draft: Draft, vm: VirtualMachine): void {
     const message = `${status.address} is unassigned: VM ${name} was deleted`
     draft.event('Normal', 'FloatingIpUpdated', `floating-ip/${meta.name}`, message)
   }
-}
-
-const byVm = createGrouping<FloatingIp>(({ spec }) => spec.virtualMachine)
-
-/** The reserved floating IPs that are assigned to a VM. */
-export function reservedIpsOf(state: StateView, vm: string): readonly FloatingIp[] {
-  return byVm(state.table('floatingIp'), vm)
-}
-
-/** The reserved floating IPs of the VMs in these networks. */
-export function reservedIpsBehind(
-  state: StateView,
-  networks: readonly string[] = [],
-): readonly FloatingIp[] {
-  const ports = networks.flatMap((network) => [...state.plugged.of(network).ports.values()])
-  return [...new Set(ports.map(({ machine }) => machine))].flatMap((vm) => reservedIpsOf(state, vm))
 }
 
 /** The status of a floating IP that has left its VM. */

@@ -3,8 +3,8 @@
 import { parseCidrRange, parseIpAddress } from '@keelson/shared/ip'
 import type { FloatingIp } from '@keelson/shared/model'
 import type { StateView } from '../../../state/index.ts'
-import { reservedIpsBehind } from './floating-ips.ts'
 import type { RouterRecord } from './records.ts'
+import { reservedIpsBehind } from './reserved-ips.ts'
 
 /** A one-to-one NAT rule of a gateway. */
 export interface NatMapping {

@@ -79,7 +79,7 @@ function thirdReplicas(volume: Volume): readonly Replica[] {
   return primaries ? dataReplicas(volume).filter(({ node }) => !primaries.includes(node)) : []
 }
 
-/** Whether a replica that would get the source's writes has yet to confirm that it refuses the target. */
+/** Whether a replica that gets the source's writes may still accept the target. */
 function awaitsIsolation(state: StateView, volume: Volume, source: Replica): boolean {
   const isGranted = findSoleCopy(volume, source.node)?.stage === 'Alone'
   if (isGranted || volume.status.dualPrimary?.isolatedNode === undefined) return false

@@ -18,7 +18,7 @@ import { parseSelector } from '@keelson/shared/model'
 import type { ClosedDirections, StateView, VmRecord } from '../../../../state/index.ts'
 import { closedBy } from '../../../common/closed-vms.ts'
 import type { Labels } from '../../../common/command.ts'
-import { reservedIpsOf } from '../../../networks/network/floating-ips.ts'
+import { reservedIpsOf } from '../../../networks/network/reserved-ips.ts'
 
 /** An object as a manifest for `apply` would describe it. Names are IDs. */
 export interface SavedObject<Spec> {
