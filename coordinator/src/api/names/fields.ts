@@ -40,6 +40,7 @@ export const NAME_FIELDS: FieldTable<Declaration> = mergeFields<Declaration>(DEC
   BackupCoverage: SUBJECT,
   DrainBlocker: SUBJECT,
   DrainStep: SUBJECT,
+  Effect: SUBJECT,
   Event: SUBJECT,
   Impact: SUBJECT,
   Move: SUBJECT,
