@@ -114,6 +114,7 @@ it('does not replace a VM whose new volume has the name of a detached one', asyn
       resource "keelson_virtual_machine" "git" {
         name       = "git"
         run_policy = "halted"
+        compute    = { vcpus = 1, memory_bytes = "1GiB" }
         disks      = [for name in ${JSON.stringify(disks)} : {
           name = name, new_volume = { spec = { size_bytes = "1GiB" } }
         }]
@@ -121,7 +122,7 @@ it('does not replace a VM whose new volume has the name of a detached one', asyn
 
   for (const disks of [['root', 'logs'], ['root']]) {
     await write(...disks)
-    expect(await own.run('apply -auto-approve')).toMatchObject({ code: 0 })
+    expect(await own.run('apply -auto-approve')).toMatchObject({ code: 0, stderr: '' })
   }
 
   await write('root', 'logs')
