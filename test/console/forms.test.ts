@@ -371,7 +371,7 @@ it('creates a VM that installs from an ISO', async () => {
   })
 })
 
-it('the topology page shows where a security group blocks traffic, until that group is removed', async () => {
+it('the topology page shows where a security group blocks traffic, until a group admits it', async () => {
   await user.visit('load-balancers')
   await act('New load balancer', { Name: 'www', Router: 'edge' })
   await user.visit('topology')
@@ -383,6 +383,12 @@ it('the topology page shows where a security group blocks traffic, until that gr
   await user.visit('machines/web')
   await shows('ssh', user.section('Security groups'))
   await act('Change groups', { ssh: false })
+  await user.visit('topology?from=db&to=web&port=80')
+  await shows('has left its last security group')
+
+  await cluster.ok('security-group create open --tenant shop --in any')
+  await user.visit('machines/web')
+  await act('Change groups', { open: true })
   await user.visit('topology?from=db&to=web&port=80')
   await shows('Reachable')
 })

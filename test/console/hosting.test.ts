@@ -78,6 +78,7 @@ it('suspends and resumes a tenant', async () => {
 })
 
 it('deletes a tenant with its resources', async () => {
+  await cluster.ok('tenant create shop-dev --parent shop')
   await cluster.ok('network create dev --subnet 10.2.0.0/24 --tenant shop-dev')
   await expect.poll(() => cluster.ok('tenant list')).toContain('shop-dev')
   expect(await cluster.ok('tenant delete shop-dev --cascade --yes')).toContain('deleted')

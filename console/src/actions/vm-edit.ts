@@ -134,8 +134,9 @@ export const RESIZE_VM: Action<VirtualMachine> = specAction({
     `gets ${cpus} vCPU and ${memory}. Changes that cannot be hotplugged take effect at the next start.`,
 })
 
-/** Adds a disk on an existing volume. */
-export const ATTACH_VOLUME: Action<VirtualMachine> = specAction({
+const VOLUME_OPTIONS: Values = { 'CD-ROM': ',cd', 'Read-only disk': ',ro' }
+
+const ATTACH_BY_MANIFEST: Action<VirtualMachine> = specAction({
   title: 'Attach volume',
   fieldsOf: ([vm]) => [
     {
@@ -172,6 +173,17 @@ export const ATTACH_VOLUME: Action<VirtualMachine> = specAction({
   },
   describe: ({ name, volume }) => `gets ${volume} as ${name ? `the disk ${name}` : 'a disk'}`,
 })
+
+/** Adds a disk on an existing volume. */
+export const ATTACH_VOLUME: Action<VirtualMachine> = {
+  ...ATTACH_BY_MANIFEST,
+  // A manifest has to name the disk, whereas a volume without a name gets its former one back.
+  commandOf(vm, values) {
+    const { mode = '', name, volume } = values
+    if (name) return ATTACH_BY_MANIFEST.commandOf!(vm, values)
+    return cli('vm update', [vm.meta.name], { volume: `${volume}${VOLUME_OPTIONS[mode] ?? ''}` })
+  },
+}
 
 /** Detaches a disk and keeps its volume. */
 export const detachDisk = (disk: string): Action<VirtualMachine> =>
