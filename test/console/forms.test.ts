@@ -387,10 +387,9 @@ it('the topology page shows where a security group blocks traffic, until a group
   await shows('has left its last security group')
 
   await cluster.ok('security-group create open --tenant shop --in any')
-  await user.visit('machines/web')
-  await act('Change groups', { open: true })
-  await user.visit('topology?from=db&to=web&port=80')
+  await user.page.reload()
   await shows('Reachable')
+  await cluster.ok('security-group delete shop/open')
 })
 
 it('lists the floating IP of a new VM in the CLI, and deletes it', async () => {
