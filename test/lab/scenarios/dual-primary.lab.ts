@@ -89,7 +89,13 @@ it.each(['triple', 'remote'])(
     await journal.stop(lab.host(source))
     await continueOnTarget()
 
+    // The source's resync clears the third replica's marks wherever no write is in flight.
+    await journal.stop(lab.host(target))
     lab.heal(source, target)
+    await storage.cluster.untilVolume(volume, isRedundant)
+    await delay(5_000)
+
+    await journal.start(lab.host(target))
     await finishOn(target)
   },
 )
