@@ -4,7 +4,7 @@
  */
 
 import { overlaps, parseCidrRange, parseIpAddress } from '@keelson/shared/ip'
-import type { NetworkSpec } from '@keelson/shared/model'
+import type { NetworkSpec, VirtualMachine } from '@keelson/shared/model'
 import type { Draft, StateView } from '../../../state/index.ts'
 import { refuseOccupied, refusePrecondition } from '../../common/refuse.ts'
 import { mayUseNetwork, type NetworkRecord, type RouterRecord } from './records.ts'
@@ -85,6 +85,17 @@ export function checkRouterNetworks(
   }
 }
 
+/** The network in which a floating IP of the router's own list reaches its VM. */
+export function entryNetwork(
+  { spec }: RouterRecord,
+  vm: VirtualMachine | undefined,
+): string | undefined {
+  return vm?.status.interfaces.find(
+    ({ ipAddresses, network }) =>
+      spec.networks.includes(network) && ipAddresses.some((one) => !one.includes(':')),
+  )?.network
+}
+
 /** FAILED_PRECONDITION if a floating IP, or that of the VM `only`, has nothing to forward to. */
 export function checkFloatingIps(
   { get }: NetworkRecordSource,
@@ -94,11 +105,8 @@ export function checkFloatingIps(
   for (const { address, virtualMachine } of router.status.floatingAddresses) {
     if (only !== undefined && virtualMachine !== only) continue
 
-    const nic = get('virtualMachine', virtualMachine)?.status.interfaces.find(
-      ({ ipAddresses, network }) =>
-        router.spec.networks.includes(network) && ipAddresses.some((one) => !one.includes(':')),
-    )
-    if (!nic || gatewayFor(get('network', nic.network)?.spec, address) === '') {
+    const network = entryNetwork(router, get('virtualMachine', virtualMachine))
+    if (!network || gatewayFor(get('network', network)?.spec, address) === '') {
       refuseOccupied(
         `floating IP ${address} of router "${router.meta.name}" needs VM "${virtualMachine}" in one of the router's IPv4 subnets with a gateway`,
         'remove the floating IP from the router first',

@@ -5,7 +5,7 @@
 import type { FloatingAddress, FloatingIpStatus, VirtualMachine } from '@keelson/shared/model'
 import type { Draft } from '../../../state/index.ts'
 import { refuseOccupied } from '../../common/refuse.ts'
-import { checkFloatingIps } from './dependents.ts'
+import { checkFloatingIps, entryNetwork } from './dependents.ts'
 import type { RouterRecord } from './records.ts'
 import { reservedIpsOf } from './reserved-ips.ts'
 import { checkStaticRoutes, removeRoutesThrough } from './static-routes.ts'
@@ -20,17 +20,19 @@ export function routersOfVm(draft: Draft, { status }: VirtualMachine): readonly 
 export function requireFloatingIpInterfaces(draft: Draft, before: VirtualMachine): void {
   for (const router of routersOfVm(draft, before)) {
     checkFloatingIps(draft, router, before.meta.name)
-    refuseRedirectedEntries(draft, router)
+    refuseRedirectedEntries(draft, router, before.meta.name)
     checkStaticRoutes(draft, router, before.meta.name)
   }
 }
 
-/** FAILED_PRECONDITION if a floating IP that the router keeps would lead into another network. */
-export function refuseRedirectedEntries(draft: Draft, after: RouterRecord): void {
+/** FAILED_PRECONDITION if a floating IP, or that of the VM `only`, would change its network. */
+export function refuseRedirectedEntries(draft: Draft, after: RouterRecord, only?: string): void {
   const { state } = draft
   const before = state.table('router').get(after.meta.name)
 
   for (const { address, virtualMachine } of after.status.floatingAddresses) {
+    if (only !== undefined && virtualMachine !== only) continue
+
     const isKept = before?.status.floatingAddresses.some(
       (one) => one.address === address && one.virtualMachine === virtualMachine,
     )
@@ -45,13 +47,6 @@ export function refuseRedirectedEntries(draft: Draft, after: RouterRecord): void
       )
     }
   }
-}
-
-function entryNetwork({ spec }: RouterRecord, vm: VirtualMachine | undefined): string | undefined {
-  return vm?.status.interfaces.find(
-    ({ ipAddresses, network }) =>
-      spec.networks.includes(network) && ipAddresses.some((one) => !one.includes(':')),
-  )?.network
 }
 
 /** Removes a VM's floating IPs from a router's own list. */
