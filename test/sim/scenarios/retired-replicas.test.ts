@@ -172,3 +172,21 @@ it('does not take a node for off while only a retired replica is connected to it
     await wait(20_000)
     expect(await confirmOff()).toBeUndefined()
   }))
+
+it('keeps a retired replica if its peer goes offline after the last report of a dead sole copy', () =>
+  runScenario({}, async (scenario) => {
+    const { faults, run, state, until, wait } = scenario
+    const [writer = '', peer = '', leaving = ''] = await startWriter(scenario, 3)
+
+    // The writer's report proves one disk, which is too few while the peer counts as online.
+    faults.powerOff(peer)
+    await wait(2_000)
+    await run('RemoveReplica', { volume: 'v', node: leaving })
+    await until(() => statusOf(scenario).soleCopies)
+    await wait(1_500)
+    expect(state().nodes.get(peer)?.status.phase).toBe('Online')
+
+    faults.destroy(writer)
+    await wait(60_000)
+    expect(volumesOn(scenario.host(leaving))).toHaveLength(1)
+  }))

@@ -49,11 +49,12 @@ export function recordRedundancy(state: StateView, original: Volume, now: number
   }
 
   // A retired replica keeps its data while it could still be one of too few copies.
-  const usable = dataReplicas(volume).filter(
-    ({ node, phase }) => isOnline(state, node) && phase !== 'Failed',
+  const absent = silentOrFailedReplicas(volume).filter(
+    ({ node, phase }) => phase === 'Failed' || !isOnline(state, node),
   )
 
-  const hasEnoughDisks = proof.diskCount >= Math.min(wanted, usable.length)
+  const hasEnoughDisks =
+    proof.diskCount >= Math.min(wanted, dataReplicas(volume).length - absent.length)
 
   // A lost one has no data to keep.
   const kept = hasEnoughDisks && !isHeld ? [] : retiredReplicas(volume).map(({ node }) => node)
@@ -61,6 +62,14 @@ export function recordRedundancy(state: StateView, original: Volume, now: number
   const released = mustList ? withStatus(volume, { retiredNodes: unlessEmpty(kept) }) : volume
 
   return withWitnessesListed(released, proof, { mustList, now })
+}
+
+/**
+ * The replicas that a retired one need not wait for. They follow from the record, whose change
+ * begins an epoch, so that the loss of one makes no earlier report sufficient.
+ */
+export function silentOrFailedReplicas(volume: Volume): readonly Replica[] {
+  return dataReplicas(volume).filter(({ phase }) => phase === 'Unknown' || phase === 'Failed')
 }
 
 /**

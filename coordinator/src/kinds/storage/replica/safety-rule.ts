@@ -15,7 +15,7 @@ import { endDiscard } from './discard.ts'
 import { followDualPrimary } from './dual-primary.ts'
 import { withNewEpoch } from './epochs.ts'
 import { isolateTarget, updateGrants } from './grants.ts'
-import { listSourceOfNewReplica, recordRedundancy } from './redundancy.ts'
+import { listSourceOfNewReplica, recordRedundancy, silentOrFailedReplicas } from './redundancy.ts'
 import { reinstateIfNeeded } from './retirement.ts'
 import { withStatus } from './status.ts'
 import {
@@ -89,7 +89,8 @@ function configurationOf(state: StateView, volume: Volume): readonly unknown[] {
     ({ node, role }) => `${node} ${role} ${isRefused(node)} ${requiredCopies(state, volume, node)}`,
   )
 
-  return [members, copies, discardingNode, retiredNodes, listed, dualPrimary?.isolatedNode]
+  const absent = retiredNodes && silentOrFailedReplicas(volume).map(({ node }) => node)
+  return [members, copies, discardingNode, retiredNodes, absent, listed, dualPrimary?.isolatedNode]
 }
 
 function isDiscardingContent(volume: Volume): boolean {
