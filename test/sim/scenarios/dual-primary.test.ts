@@ -10,6 +10,7 @@ import {
   kernelOf,
   nodesOf,
   postponeHealing,
+  statusOf,
   untilWritten,
 } from './steps.ts'
 
@@ -115,4 +116,29 @@ it('hands over beside a replica whose agent is down', () =>
     scenario.faults.killAgent(third)
     await share(scenario, source, target)
     await partAndHandOver(scenario, source, target)
+  }))
+
+it('grants no sole copy to a frozen source of DRBD 8.4 that is to discard its changes', () =>
+  runScenario({ drbd: 8 }, async (scenario) => {
+    const { createVolume, faults, run, until, wait } = scenario
+    await postponeHealing(scenario)
+    await createVolume('v', { replicas: 2 })
+
+    const [source = '', target = ''] = nodesOf(scenario)
+    await run('AttachVolume', { ...ATTACH, node: source })
+    await untilWritten(scenario)
+    await run('AttachVolume', { ...ATTACH, node: target, sharedMs: 60_000 })
+    await until(() => statusOf(scenario).dualPrimary?.primaries)
+
+    faults.cutLink(source, target)
+    await wait(3_000)
+    await run('DetachVolume', { volume: 'v', node: source })
+    await until(() => statusOf(scenario).discardingNode, 1)
+    faults.destroy(source)
+    await run('DetachVolume', { volume: 'v', node: target })
+    await wait(20_000)
+
+    await run('ConfirmNodeOff', { node: source, why: 'destroyed' })
+    await run('LoseNode', { node: source, acceptDataLoss: false })
+    await expectRepaired(scenario)
   }))

@@ -178,6 +178,8 @@ function mayWriteAlone(
   const stage = findSoleCopy(volume, writer.node)?.stage
   if (!isReporting(state, replica)) return stage === 'Alone'
 
+  // The valid copy cannot be one that is being discarded. That order unfreezes the node anyway.
+  if (volume.status.discardingNode === writer.node && stage !== 'Alone') return false
   if (!mayLeaveSecondPrimary(state, volume, replica)) return false
 
   // DRBD 9 can demote a frozen primary by force, whereas 8.4 has to finish its writes.

@@ -84,8 +84,10 @@ function afterAttach(state: StateView, volume: Volume, node: string): Volume {
   if (!writer) return withWriter(volume, node, { node, stage: 'Waiting' })
   if (writer.stage !== 'Detaching') return volume
 
-  // It has not stopped writing, so no other node has begun.
-  return withNewEpoch(state, withWriter(volume, node, { ...writer, stage: 'Attached' }), node)
+  // It has not stopped writing, so no other node has begun. But it may have given up its disk.
+  const doubt = volume.status.discardingNode === node && { isUnconfirmed: true }
+  const attached = withWriter(volume, node, { ...writer, stage: 'Attached', ...doubt })
+  return withNewEpoch(state, attached, node)
 }
 
 /** Has the peers refuse each detached writer that cannot acknowledge it. */
