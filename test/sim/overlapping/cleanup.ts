@@ -3,7 +3,8 @@
 import { contentUidOf } from '@keelson/shared/model'
 import { nodeLossImpact } from '../../../coordinator/src/kinds/cluster/node/remove-lost.ts'
 import { finishedCopies } from '../../../coordinator/src/testing/operations/imports.ts'
-import { copiesOf, isConsistent } from '../copies.ts'
+import { copiesOf, isConsistent, nodesWithAllWrites } from '../copies.ts'
+import { isInRemoteClass } from '../local-access.ts'
 import { hasOnlyCopy, mayHaveOnlyCopy } from '../waits.ts'
 import type { Run } from './run.ts'
 
@@ -92,6 +93,26 @@ export async function deleteDestroyedNode(run: Run, node: string): Promise<strin
   const refusal = await admin.send('LoseNode', { node, acceptDataLoss: lost.length > 0 })
   if (refusal) world.report(`node stays: ${refusal.message}`)
   return volumes
+}
+
+/**
+ * A diskless writer can lose its last replica between the deletion of another one's node and its
+ * next report. Nobody can then prove where its writes are, and the status advises `--force`. The
+ * administrator follows that only for a replica that has every write, so it excuses no loss.
+ */
+export async function forceAfterUnprovenDeletion({ admin, world }: Run): Promise<void> {
+  for (const volume of [...(world.state()?.volumes.values() ?? [])]) {
+    const { conditions, retiredNodes = [], soleCopies = [] } = volume.status
+    const hasDeletedNode = retiredNodes.some((node) => !world.state()?.nodes.has(node))
+    const hadRemoteWriter = isInRemoteClass(world, volume) && soleCopies.some((one) => one.remote)
+    if (!hasDeletedNode || !hadRemoteWriter) continue
+
+    const advice = conditions.find(({ type }) => type === 'Writable')?.message
+    const node = advice?.match(/keelson volume attach \S+ --node (\S+) --force$/)?.[1]
+    if (node === undefined || !nodesWithAllWrites(world, volume).includes(node)) continue
+
+    await admin.send('AttachVolume', { volume: volume.meta.name, node, sharedMs: 0, force: true })
+  }
 }
 
 /** The outdated replicas of a lost volume remain until it is deleted, after its snapshots. */

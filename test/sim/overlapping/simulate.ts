@@ -5,7 +5,13 @@ import { startCluster } from '../cluster.ts'
 import type { Repair } from '../injector.ts'
 import { drawClass, remoteClassCommand } from '../local-access.ts'
 import type { Verdict } from '../simulate.ts'
-import { deleteDestroyedNode, deleteVolumes, finishTransfers, releaseVolumes } from './cleanup.ts'
+import {
+  deleteDestroyedNode,
+  deleteVolumes,
+  finishTransfers,
+  forceAfterUnprovenDeletion,
+  releaseVolumes,
+} from './cleanup.ts'
 import { FAULTS } from './faults.ts'
 import { checkFailover, checkRepaired, fenceIfRequired } from './liveness.ts'
 import { COMMANDS, cancelOperation, OPERATIONS, pickSubject, reattach } from './operations.ts'
@@ -146,6 +152,7 @@ async function runPhases(run: Run, mix: Mix, faultMs: number, end: AbortControll
   const lost = run.destroyedNode ? await complete(deleteDestroyedNode(run, broken)) : []
   await expectEventually(run, async () => {
     await Promise.all([finishTransfers(run), releaseVolumes(run), deleteVolumes(run, lost)])
+    await forceAfterUnprovenDeletion(run)
     return checkRepaired(run)
   })
 
