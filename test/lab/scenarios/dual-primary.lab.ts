@@ -54,15 +54,6 @@ async function startWriter(volume: string, storageClass: string) {
 
     async finishOn(node: string) {
       await cluster.untilVolume(volume, isRedundant)
-
-      // The third replica can have a failed write of the source, until its agent reconnects it.
-      // Only that replica has marks for it, and its report of them can be late.
-      const marks = `'conn-name:${node} .* out-of-sync:[1-9]'`
-      await lab
-        .host(third)
-        .waitFor(`! drbdsetup events2 --now --statistics ${volume} | grep ${marks}`)
-
-      await cluster.untilVolume(volume, isRedundant)
       await journal.stop(lab.host(node))
       await journal.expectRecords(lab.host(node), volume, journal.acknowledged)
       await keelson(`volume detach ${volume}`)
@@ -99,6 +90,72 @@ it.each(['triple', 'remote'])(
     await finishOn(target)
   },
 )
+
+it('leaves equal replicas if both primaries have a frozen write when one is detached', async () => {
+  const { keelson, lab } = storage
+  const { finishOn, journal, part, share, source, target } = await startWriter('both', 'triple')
+  await share()
+
+  // The journal never gets as far as this block.
+  await lab.host(target).ok(`setsid -f sh -c 'while head -c 4096 /dev/urandom |
+    dd of=/run/keelson/volumes/both bs=4096 seek=4000 oflag=direct; do :; done' >/dev/null 2>&1`)
+
+  await part()
+  await keelson(`volume detach both --node ${source}`)
+  await journal.stop(lab.host(source))
+  await lab.host(target).waitFor(`drbdsetup status both | grep -x 'both role:Primary'`)
+  await lab.host(target).waitFor(`! pkill -KILL -f '[s]eek=4000'`)
+  await journal.start(lab.host(target))
+
+  await journal.stop(lab.host(target))
+  lab.heal(source, target)
+  await finishOn(target)
+})
+
+it('leaves equal replicas if a source with a frozen write loses its other link too', async () => {
+  const { cluster, keelson, lab } = storage
+  const { continueOnTarget, finishOn, journal, part, share, source, target } = await startWriter(
+    'gone',
+    'triple',
+  )
+
+  await share()
+  await part()
+
+  await lab.host(source).setControlLink(false)
+  isolate(lab, source)
+  await cluster.untilVolume('gone', connectedTo(source, false))
+  await keelson(`volume detach gone --node ${source} --no-wait`)
+  await continueOnTarget()
+  await journal.stop(lab.host(target))
+
+  rejoin(lab, source)
+  await lab.host(source).setControlLink(true)
+  await journal.stop(lab.host(source))
+  await finishOn(target)
+})
+
+it('leaves equal replicas if a source with a frozen write reboots before its detach', async () => {
+  const { cluster, keelson, lab } = storage
+  const { continueOnTarget, finishOn, journal, part, share, source, target } = await startWriter(
+    'rebooted',
+    'triple',
+  )
+
+  await share()
+  await part()
+
+  await lab.host(source).powerCut()
+  lab.heal(source, target)
+  await lab.host(source).boot()
+  await cluster.startAgent(source)
+  await lab.host(target).waitFor(`drbdsetup status rebooted | grep -x ' *${source} role:.*'`)
+
+  await keelson(`volume detach rebooted --node ${source}`)
+  await continueOnTarget()
+  await journal.progress()
+  await finishOn(target)
+})
 
 it('resumes the source once a target that it cannot reach is detached', async () => {
   const { finishOn, journal, part, share, source, target } = await startWriter('kept', 'triple')

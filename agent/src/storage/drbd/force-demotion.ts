@@ -4,6 +4,7 @@ import { adjustResource } from './adjust.ts'
 import type { DrbdContext, ResourceContext } from './context.ts'
 import { disconnectPeers } from './disconnect.ts'
 import { activePeersOf, type KernelPeer } from './kernel/index.ts'
+import { isIsolatedPrimary } from './plan-role.ts'
 import type { ResourceRecord } from './records.ts'
 
 /**
@@ -17,7 +18,7 @@ export async function failIo(
 ): Promise<void> {
   const { profile, tools } = context
   if (profile.kind === 'Full') {
-    await shutOutLostPeers(context, uid, signal)
+    await shutOutPeers(context, uid, signal)
     await tools.setup(['secondary', name, '--force=yes'], { signal })
     return
   }
@@ -29,8 +30,13 @@ export async function failIo(
   await tools.setup(['resume-io', String(minor)], { signal })
 }
 
-/** No lost peer may return between the demotion and `renewLostConnections`, even after a crash. */
-async function shutOutLostPeers(
+/**
+ * No lost peer may return between the demotion and `renewLostConnections`, even after a crash.
+ *
+ * A frozen write may have reached the peers that are still connected. Losing this node while it is
+ * Primary makes them mark that write at once, and compare with this node when it is back.
+ */
+async function shutOutPeers(
   { records, tools, watch }: DrbdContext,
   uid: string,
   signal: AbortSignal | undefined,
@@ -40,8 +46,12 @@ async function shutOutLostPeers(
 
   await records.save({ ...record, wasIsolated: true })
 
-  const lostPeers = activePeersOf(watch.find(record.name)).filter(isLost)
-  await disconnectPeers(tools, record.name, lostPeers, signal)
+  const kernel = watch.find(record.name)
+  const peers = activePeersOf(kernel)
+  const lostPeers = peers.filter(isLost)
+  const mayDiffer = lostPeers.length > 0 && isIsolatedPrimary(kernel)
+  const holders = mayDiffer ? peers.filter(({ disk }) => disk === 'UpToDate') : []
+  await disconnectPeers(tools, record.name, [...lostPeers, ...holders], signal)
 }
 
 /**

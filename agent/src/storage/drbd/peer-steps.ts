@@ -10,7 +10,7 @@ import type { ResourceContext } from './context.ts'
 import type { KernelPeer } from './kernel/index.ts'
 import { isPaused, peersToPauseOrResume } from './paused-peers.ts'
 import { findPeer, isVerifying, peersToVerify } from './plan.ts'
-import { findResend } from './skipped-writes.ts'
+import { afterResend, findResend } from './skipped-writes.ts'
 
 const VOLUME_NUMBER = '0'
 /** DRBD requests resync data every 100 ms, so this leaves time for several requests. */
@@ -106,10 +106,7 @@ export async function resendSkippedWrites(resource: ResourceContext): Promise<bo
     (state) => findResend(record(), state)?.peer.nodeId !== peer.nodeId,
   )
 
-  // DRBD now has every block marked, also across a reboot.
-  const unmarkedPeers = record().unmarkedPeers?.filter((nodeId) => nodeId !== peer.nodeId)
-  if (isFull && unmarkedPeers) await resource.remember({ unmarkedPeers })
-
+  await resource.remember(afterResend(record(), resend))
   return hasStarted
 }
 

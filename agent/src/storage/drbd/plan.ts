@@ -21,6 +21,7 @@ import {
   type KernelResource,
   ONLY_PEER,
 } from './kernel/index.ts'
+import { followPartner } from './lost-partner.ts'
 import { peersToPauseOrResume } from './paused-peers.ts'
 import {
   acceptsOutdatedData,
@@ -271,11 +272,13 @@ export function findRecordUpdates(input: ResourcePlanInput): Partial<ResourceRec
   // A request to discard split-brain changes is complete once all peers have reconnected.
   const staysDiscarded = record.discarded && !isRefusedUnderOrder(input)
   const discarded = discardChanges && (staysDiscarded || areAllPeersConnected(input))
+  const { partner, unmarkedPeers } = followPartner(input)
   const currentFields = {
     wasUpToDate: record.wasUpToDate || kernel.device?.disk === 'UpToDate',
     lacksOwnData: lacksOwnData(config, record, kernel),
     unconfirmedTargets: findUnconfirmedTargets(record, kernel),
-    unmarkedPeers: findUnmarkedPeers(record, kernel),
+    unmarkedPeers: [...new Set([...findUnmarkedPeers(record, kernel), ...unmarkedPeers])].sort(),
+    partner,
     discarded,
     discardOffers: discardChanges && !discarded ? (record.discardOffers ?? 0) : 0,
     verifyToken: startedVerifyToken(input, record),

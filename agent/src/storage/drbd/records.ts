@@ -18,6 +18,17 @@ export interface PeerRecord {
   readonly path?: string
 }
 
+/** The other primary of a live migration, as `lost-partner.ts` follows it. */
+export interface Partner {
+  readonly nodeId: number
+  /** Node IDs of the other replicas that were connected beside it. */
+  readonly thirdPeers: readonly number[]
+  /** It was lost as a primary, and has been connected as a secondary since. */
+  readonly hasReturned: boolean
+  /** It can complete no further write. */
+  readonly isOver: boolean
+}
+
 /** The persisted state of one DRBD resource. */
 export interface ResourceRecord {
   /** Uid of the volume. */
@@ -52,8 +63,10 @@ export interface ResourceRecord {
   readonly lacksOwnData?: boolean
   /** Node IDs of the peers that may lack writes that a diskless primary sent to this node. */
   readonly unconfirmedTargets?: readonly number[]
-  /** Node IDs of the peers that lack writes of this node, and for which DRBD has no marks. */
+  /** Node IDs of the peers that may differ from this node in blocks that DRBD has not marked. */
   readonly unmarkedPeers?: readonly number[]
+  /** Kept until that node's last writes are on all replicas or on none. */
+  readonly partner?: Partner | undefined
   /** The initial sync was skipped on DRBD 8.4, and the peers have not reconnected since. */
   readonly needsHandshake?: boolean
   /** The token of the last online verify that was started. */

@@ -4,6 +4,7 @@ import { devicePathOf } from '../pools/index.ts'
 import type { DrbdContext } from './context.ts'
 import type { ResourceState } from './driver.ts'
 import { hasLeftoverMarks, type KernelResource } from './kernel/index.ts'
+import { findPeersWithFailedWrites } from './lost-partner.ts'
 import { findPeer } from './plan.ts'
 import { copiesOf } from './quorum-setting.ts'
 import type { ResourceRecord } from './records.ts'
@@ -85,6 +86,7 @@ function peersOf(record: ResourceRecord, kernel: KernelResource): PeerState[] {
   const unconfirmedTargets = [
     ...findUnconfirmedTargets(record, kernel),
     ...findUnmarkedPeers(record, kernel),
+    ...findPeersWithFailedWrites(record, kernel),
   ]
 
   return record.peers.map(({ node, nodeId }) => {

@@ -5,6 +5,7 @@
  * the next reconnect. So the source keeps such a peer on record until it has those blocks. Pure.
  */
 import { type KernelPeer, type KernelResource, ONLY_PEER } from './kernel/index.ts'
+import { findPeersWithFailedWrites } from './lost-partner.ts'
 import type { ResourceRecord } from './records.ts'
 
 /** A resync to start from this node. */
@@ -66,6 +67,7 @@ export function findResend(
   // A frozen write would block the exchange of bitmaps.
   if (kernel.role === 'Primary' && kernel.suspended.length > 0) return undefined
 
+  const withFailedWrites = record ? findPeersWithFailedWrites(record, kernel) : []
   for (const peer of kernel.peers) {
     if (peer.replication !== 'Established' || peer.disk === 'Diskless') continue
 
@@ -74,6 +76,7 @@ export function findResend(
 
     if (record?.unmarkedPeers?.includes(peer.nodeId)) return { peer, isFull: true }
     if (isLeftOut(kernel, peer)) return { peer, isFull: false }
+    if (withFailedWrites.includes(peer.nodeId)) return { peer, isFull: false }
 
     if (!record?.unconfirmedTargets?.includes(peer.nodeId) || peer.disk !== 'UpToDate') continue
 
@@ -86,4 +89,18 @@ export function findResend(
   }
 
   return undefined
+}
+
+/** The fields to record once a resync has begun, whose marks DRBD keeps across a reboot. */
+export function afterResend(
+  { partner, unmarkedPeers = [] }: ResourceRecord,
+  { isFull, peer }: Resend,
+): Partial<ResourceRecord> {
+  const isOther = (nodeId: number): boolean => nodeId !== peer.nodeId
+  return {
+    ...(partner?.isOver && {
+      partner: { ...partner, thirdPeers: partner.thirdPeers.filter(isOther) },
+    }),
+    ...(isFull && { unmarkedPeers: unmarkedPeers.filter(isOther) }),
+  }
 }

@@ -79,6 +79,8 @@ export interface Member {
   isHeld: boolean
   /** Replicas that have connected since the connections were created. */
   readonly met: Set<Member>
+  /** The nodes whose last time as a primary ended while they were connected. */
+  readonly steppedDown: Set<string>
   /** The generation in which a forced demotion has failed writes that are on its disk. */
   failedWritesIn: string | undefined
   /** The data generations that the node has seen superseded while it lacked its own data. */

@@ -24,6 +24,7 @@ import {
 } from '../plan-role.ts'
 import { QUORUM_OFF, type QuorumSetting, quorumSettingOf } from '../quorum-setting.ts'
 import { peerRecordsOf, peersToCutOff, type ResourceRecord } from '../records.ts'
+import { afterResend, findResend } from '../skipped-writes.ts'
 import { type AdjustOptions, keepsDiskDetached, newDiskFields } from '../sync-source.ts'
 import { discardOffersAfterNext } from '../unrelated-data.ts'
 import { usesFencing } from './fencing.ts'
@@ -116,8 +117,7 @@ export const FAKE_STEPS: Readonly<Record<StepName, FakeStep>> = {
   resolveDispute: repeatHandshake,
   clearOutdated,
   resize,
-  // The fake skips no writes and drops no marks, so a handshake is all that a peer can need.
-  resend: repeatHandshake,
+  resend,
   pauseSync: (resource) => setPaused(resource, 'pause'),
   resumeSync: (resource) => setPaused(resource, 'resume'),
   clearMarks: repeatHandshake,
@@ -309,6 +309,7 @@ function configure(resource: FakeResourceContext, purpose: AdjustOptions = {}): 
       isUnproven: false,
       isHeld: false,
       met: new Set(),
+      steppedDown: new Set(),
       failedWritesIn: undefined,
       superseded: new Set(),
       pausedPeers: new Set(),
@@ -443,6 +444,11 @@ function applyRole(
     for (const listener of fabric.promotionListeners) listener(member)
   }
 
+  for (const peer of connectedTo(group, member)) {
+    if (primary) peer.steppedDown.delete(nodeOf(member))
+    else if (member.primary) peer.steppedDown.add(nodeOf(member))
+  }
+
   member.primary = primary
 
   // A promotion cancels a pending discard: a primary's data is never given up in a split brain.
@@ -537,6 +543,13 @@ function repeatHandshake(resource: FakeResourceContext): boolean {
 
   settleReplicaGroup(fabric, group)
   return RETRY_LATER
+}
+
+/** The fake skips no writes and drops no marks, so a handshake is all that a peer can need. */
+function resend(resource: FakeResourceContext): boolean {
+  const { kernel, record } = resource.situation
+  resource.remember(afterResend(record!, findResend(record, kernel)!))
+  return repeatHandshake(resource)
 }
 
 /**

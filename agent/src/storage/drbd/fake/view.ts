@@ -59,9 +59,11 @@ function viewPeer(
   const isDrbd9 = fabric.profile.kind === 'Full'
   const nodeId = isDrbd9 ? desired.nodeId : 0
   const name = isDrbd9 ? node : 'peer'
+  const history = member.steppedDown.has(node) && { hasSteppedDown: true }
   const link = linkBetween(group, member, node)
   if (!link?.up) {
     return {
+      ...history,
       isClient,
       nodeId,
       name,
@@ -84,6 +86,7 @@ function viewPeer(
   )
 
   return {
+    ...history,
     isClient,
     nodeId,
     name,

@@ -157,6 +157,10 @@ function findPeerSymptom(
   const hasMarks = isOutOfSyncWithoutResync(peer) && !hasLeftoverMarks(kernel, peer)
   if (device?.disk === 'UpToDate' && hasMarks) {
     const text = `has blocks marked out of sync with ${peerName}, but no resync is running`
+
+    // The marks may be for frozen writes of an absent primary, which it may yet complete.
+    if (kernel.role === 'Secondary' && device.quorum === false) return undefined
+
     if (canClearOutOfSyncBlocks(kernel, peer)) {
       return { resource, text, ...reconnectIfSafe, graceMs: MINUTE_MS, progress: outOfSyncBytes }
     }

@@ -64,6 +64,8 @@ export interface KernelPeer {
   readonly hadDisklessWriter?: boolean
   /** This peer has missed writes of this node, and DRBD no longer knows which. */
   readonly hasDroppedMarks?: boolean
+  /** Its last time as Primary ended while it was connected, so none of its writes is pending. */
+  readonly hasSteppedDown?: boolean
 }
 
 /** The name of DRBD 8.4's single peer. 8.4 stops listing the peer when it drops the connection. */
@@ -184,7 +186,7 @@ function applyStateEvent(resources: Map<string, Objects>, event: StateEvent): vo
 
     // Also derive what the kernel does not report: whether an online verify has run, whether a peer
     // may lack this node's writes, and the result of the latest resync.
-    const after = { ...before, ...fields, ...verifyHistory(event) }
+    const after = { ...before, ...fields, ...verifyHistory(event), ...roleHistory(before, event) }
     const isPrimary = objects.get(RESOURCE_KEY)?.role === 'Primary'
     const dropped = isFromDrbd9(after) && trackDroppedMarks(before, after, { isPrimary })
     objects.set(key, { ...after, ...dropped })
@@ -226,6 +228,13 @@ function verifyHistory({ kind, fields }: StateEvent): Fields {
   // A disconnect ends the effect of a verify on DRBD 9, but 8.4 keeps the blocks that it marked.
   const isDisconnected = fields.replication === 'Off'
   return isDisconnected && (isInSync || isFromDrbd9(fields)) ? hasNoVerifyMarks : {}
+}
+
+/** The field that tracks whether a peer was demoted while connected. A lost one's role is Unknown. */
+function roleHistory(before: Fields | undefined, { fields, object }: StateEvent): Fields {
+  if (object !== 'connection') return {}
+  if (fields.role === 'Primary') return { 'stepped-down': '' }
+  return before?.role === 'Primary' && fields.role === 'Secondary' ? { 'stepped-down': 'yes' } : {}
 }
 
 /**
@@ -335,6 +344,7 @@ function buildPeer(connection: Fields, peerDevice: Fields): KernelPeer {
     ...(resyncCheck && { resyncCheck }),
     hadDisklessWriter: peerDevice['had-diskless-writer'] === 'yes',
     ...(peerDevice['dropped-marks'] === 'yes' && { hasDroppedMarks: true }),
+    ...(connection['stepped-down'] === 'yes' && { hasSteppedDown: true }),
   }
 }
 
