@@ -115,3 +115,43 @@ it('a floating IP outlives its VM, ignores a new VM of the same name, and return
   })
   expect(cluster.problems).toEqual([])
 })
+
+it('a floating IP leads to the network that it names, and to the same one after a restore', async () => {
+  const { run } = cluster
+  await shop('CreateNetwork', network('admin', '10.2.0'))
+  await shop('UpdateRouter', { ...EDGE, spec: { ...EDGE.spec, networks: ['lan', 'admin'] } })
+
+  const interfaces = [nic('admin', '10.2.0.5'), nic('lan', '10.1.0.5')].flatMap((one, index) =>
+    one.interfaces.map((first) => ({ ...first, name: `eth${index}` })),
+  )
+
+  await shop('CreateVirtualMachine', vm('two', { interfaces, disks: DISKS }))
+  await shop('UpdateFloatingIp', ip('www', { virtualMachine: 'two', internalNetwork: 'lan' }))
+  expect(await natRules()).toEqual([`${ADDRESS}=10.1.0.5`])
+
+  // Only the status has the network now.
+  await shop('UpdateFloatingIp', ip('www', { virtualMachine: 'two' }))
+  await run('CreateBackup', { name: 'tuesday', virtualMachine: 'two' }, 'shop')
+  await run('DeleteVirtualMachine', { name: 'two' }, 'shop')
+  await run('RestoreBackup', { backup: 'tuesday' }, 'shop')
+  expect(await natRules()).toEqual([`${ADDRESS}=10.1.0.5`])
+
+  await shop('UpdateFloatingIp', ip('www', { virtualMachine: 'two', internalNetwork: 'admin' }))
+  expect(await natRules()).toEqual([`${ADDRESS}=10.2.0.5`])
+})
+
+it('a floating IP refuses a network that its VM is not in', () =>
+  expect(
+    shop('UpdateFloatingIp', ip('www', { virtualMachine: 'db', internalNetwork: 'admin' })),
+  ).rejects.toThrow('has no interface in network "admin"'))
+
+it('an unreachable floating IP advises another network only if that has a route', async () => {
+  const messageOf = async () =>
+    (await shop('GetFloatingIp', { name: 'www' })).floatingIp.status.message
+
+  await shop('UpdateRouter', EDGE)
+  expect(await messageOf()).toMatch(/--internal-network (shop\/)?lan$/)
+
+  await shop('UpdateRouter', { ...EDGE, spec: { networks: ['lan'] } })
+  expect(await messageOf()).toMatch(/to the external network$/)
+})

@@ -5479,6 +5479,7 @@ const FloatingIpSpecShape: Shape = {
   network: '',
   address: '',
   virtualMachine: '',
+  internalNetwork: { maybe: '' },
 }
 
 const FloatingIpStatusShape: Shape = {

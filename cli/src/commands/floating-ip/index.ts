@@ -10,12 +10,16 @@ interface SpecValues {
   readonly network: string | undefined
   readonly address: string | undefined
   readonly vm: string | undefined
+  readonly internalNetwork: string | undefined
 }
 
 function changedSpec(spec: FloatingIpSpec, flags: SpecValues): FloatingIpSpec {
   const { address = spec.address, network = spec.network, vm } = flags
   if (network === '') throw usageError('--network is missing: specify an external network')
-  return { network, address, virtualMachine: vm === 'none' ? '' : (vm ?? spec.virtualMachine) }
+
+  const virtualMachine = vm === 'none' ? '' : (vm ?? spec.virtualMachine)
+  const kept = vm === undefined ? spec.internalNetwork : undefined
+  return { network, address, virtualMachine, internalNetwork: flags.internalNetwork ?? kept }
 }
 
 export const floatingIp = defineNoun(
@@ -40,6 +44,11 @@ export const floatingIp = defineNoun(
       network: text('name', 'external network of the address', { complete: 'network' }),
       address: text('ip', 'IPv4 address (default: the next free one)'),
       vm: text('name', 'VM that gets the traffic, or "none"', { complete: 'vm' }),
+      internalNetwork: text(
+        'name',
+        "the VM's network that gets the traffic (default: the first with a route)",
+        { complete: 'network' },
+      ),
     },
     empty: { network: '', address: '', virtualMachine: '' },
     changed: changedSpec,
@@ -57,7 +66,11 @@ export const floatingIp = defineNoun(
     update: {
       summary: 'assign a floating IP to another VM, or to none',
       description: 'The network and address are immutable.',
-      examples: ['floating-ip update www --vm web-2', 'floating-ip update www --vm none'],
+      examples: [
+        'floating-ip update www --vm web-2',
+        'floating-ip update www --internal-network lan',
+        'floating-ip update www --vm none',
+      ],
     },
   }),
 )

@@ -51,10 +51,19 @@ const FORM: ResourceForm<FloatingIp, GetFloatingIpResponse> = {
       initial: current?.spec.virtualMachine ?? '',
       useOptions: useVmOptions,
     },
+    {
+      name: 'internalNetwork',
+      label: "VM's network",
+      kind: 'choice',
+      placeholder: 'The first with a route',
+      initial: current?.spec.internalNetwork ?? '',
+      useOptions: networkOptions((network) => !isExternal(network)),
+    },
   ],
-  specOf: ({ address, network, vm = '' }, current) => ({
+  specOf: ({ address, internalNetwork, network, vm = '' }, current) => ({
     ...(current?.spec ?? { network, address }),
     virtualMachine: vm,
+    internalNetwork: internalNetwork || undefined,
   }),
   describe({ spec, status: { address, message } }) {
     if (message) return `${address} is unreachable: ${message}`

@@ -84,7 +84,7 @@ export function decide(state: StateView, command: Command): Decision {
 
   const counted = withUsageCounted(state, stamp, withVmsKeptClosed(state, decision))
   const keyed = withIdempotencyKey(state, stamp, withFormerNames(state, stamp, counted))
-  return withFloatingIpsBound(state, keyed)
+  return withFloatingIpsBound(state, keyed, isRequest)
 }
 
 function decideUnchecked(state: StateView, command: Command): Decision {

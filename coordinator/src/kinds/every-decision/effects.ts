@@ -26,7 +26,7 @@ export function withEffects(state: StateView, decision: Decision): Decision {
   if (relevant.length === 0) return decision
 
   const after = createTrialState(state)
-  after.apply(withFloatingIpsBound(state, decision).writes, state.revision + 1)
+  after.apply(withFloatingIpsBound(state, decision, true).writes, state.revision + 1)
 
   const change: Change = [state, after]
   const routers = inEither(change, (one) => relevant.flatMap((write) => routersOf(one, write)))

@@ -10,6 +10,7 @@ export const floatingIpSpecCodec = to.record<pb.FloatingIpSpec, model.FloatingIp
   network: to.text,
   address: to.text,
   virtualMachine: to.text,
+  internalNetwork: to.optional(to.text),
 })
 
 export const floatingIpStatusCodec = to.record<pb.FloatingIpStatus, model.FloatingIpStatus>({

@@ -12,6 +12,8 @@ export interface FloatingIpSpec {
   readonly address: string
   /** VM of the same owner that gets the traffic; empty for none. Cleared when the VM is deleted. */
   readonly virtualMachine: string
+  /** The VM's network that gets the traffic. Without it, the address stays with the first network that has a route. */
+  readonly internalNetwork?: string
 }
 
 /** Observed state of a floating IP. */

@@ -178,7 +178,7 @@ export const FIELD_REFERENCES = {
   ExplainVolumeRequest: {"name":"Volume"},
   ExportVolumeRequest: {"name":"Volume"},
   FloatingAddress: {"virtualMachine":"VirtualMachine"},
-  FloatingIpSpec: {"network":"Network","virtualMachine":"VirtualMachine"},
+  FloatingIpSpec: {"network":"Network","virtualMachine":"VirtualMachine","internalNetwork":"Network"},
   FloatingIpStatus: {"internalNetwork":"Network"},
   ForeignVolume: {"adoptedAs":"Volume","formerVolume":"Volume"},
   GetVmEngineRequest: {"virtualMachine":"VirtualMachine"},
@@ -257,7 +257,7 @@ export const FIELD_REFERENCES = {
 /** The same by path in a resource's spec. */
 export const SPEC_REFERENCES = {
   Backup: {"volume":"Volume","virtualMachine":"VirtualMachine"},
-  FloatingIp: {"network":"Network","virtualMachine":"VirtualMachine"},
+  FloatingIp: {"network":"Network","virtualMachine":"VirtualMachine","internalNetwork":"Network"},
   Image: {"volume":"Volume"},
   LoadBalancer: {"router":"Router","network":"Network"},
   Network: {"ipv6From":"Network"},

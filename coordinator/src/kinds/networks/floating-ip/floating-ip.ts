@@ -36,6 +36,7 @@ export function decideCreateFloatingIp(
   }
 
   checkTarget(draft, ip)
+  checkInterface(state, ip)
   draft.put('floatingIp', name, bound(state, ip))
   draft.event('Normal', 'FloatingIpCreated', `floating-ip/${name}`, describe(ip))
   return draft.decision({ name })
@@ -65,6 +66,8 @@ export function decideUpdateFloatingIp(
   const meta = { ...before.meta, generation: before.meta.generation + 1 }
   const ip = { meta, spec, status: isReassigned ? unbound(before.status) : before.status }
   if (isReassigned) checkTarget(draft, ip)
+  if (isReassigned || spec.internalNetwork !== before.spec.internalNetwork)
+    checkInterface(state, ip)
 
   draft.put('floatingIp', name, bound(state, ip))
   draft.event('Normal', 'FloatingIpUpdated', `floating-ip/${name}`, describe(ip))
@@ -159,4 +162,17 @@ function checkTarget(draft: Draft, { meta, spec: { network, virtualMachine } }: 
       entry ? 'remove it from the router, or reserve that address for the VM' : 'unassign it first',
     )
   }
+}
+
+function checkInterface(state: StateView, { spec }: FloatingIp): void {
+  const { internalNetwork, virtualMachine } = spec
+  if (virtualMachine === '' || internalNetwork === undefined) return
+
+  const networks = findVm(state, virtualMachine).spec.interfaces.map(({ network }) => network)
+  if (networks.includes(internalNetwork)) return
+
+  refusePrecondition(
+    `VM "${virtualMachine}" has no interface in network "${internalNetwork}"`,
+    `its networks: ${networks.join(', ') || 'none'}`,
+  )
 }

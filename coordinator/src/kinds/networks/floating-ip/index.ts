@@ -22,7 +22,7 @@ export const floatingIp = defineKind({
   resource: floatingIps,
   tenancy: {
     fields: {
-      FloatingIpSpec: { network: 'use', virtualMachine: 'own' },
+      FloatingIpSpec: { network: 'use', virtualMachine: 'own', internalNetwork: 'use' },
     },
   },
   decisions: {

@@ -28,6 +28,7 @@ export const floatingIps = defineResource({
 /** The spec in canonical form; INVALID_ARGUMENT with the path of the field. */
 export function admitFloatingIpSpec({
   address,
+  internalNetwork,
   network,
   virtualMachine,
 }: FloatingIpSpec): FloatingIpSpec {
@@ -37,9 +38,18 @@ export function admitFloatingIpSpec({
     withFieldPath('spec.virtual_machine', () => checkScopedName('VM', virtualMachine))
   }
 
+  if (internalNetwork) {
+    withFieldPath('spec.internal_network', () => checkScopedName('network', internalNetwork))
+  }
+
   if (address !== '' && parseIpAddress(address)?.family !== 4) {
     refuseField('spec.address', `"${address.slice(0, 80)}" is not an IPv4 address`)
   }
 
-  return { network, address: address && canonicalIpAddress(address), virtualMachine }
+  return {
+    network,
+    address: address && canonicalIpAddress(address),
+    virtualMachine,
+    ...(internalNetwork && { internalNetwork }),
+  }
 }

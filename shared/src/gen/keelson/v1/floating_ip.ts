@@ -111,6 +111,8 @@ export interface FloatingIpSpec {
   address: string;
   /** VM of the same owner that gets the traffic; empty for none. Cleared when the VM is deleted. */
   virtualMachine: string;
+  /** The VM's network that gets the traffic. Without it, the address stays with the first network that has a route. */
+  internalNetwork?: string | undefined;
 }
 
 /** Observed state of a floating IP. */
@@ -394,7 +396,7 @@ export const FloatingIp: MessageFns<FloatingIp> = {
 };
 
 function createBaseFloatingIpSpec(): FloatingIpSpec {
-  return { network: "", address: "", virtualMachine: "" };
+  return { network: "", address: "", virtualMachine: "", internalNetwork: undefined };
 }
 
 export const FloatingIpSpec: MessageFns<FloatingIpSpec> = {
@@ -407,6 +409,9 @@ export const FloatingIpSpec: MessageFns<FloatingIpSpec> = {
     }
     if (message.virtualMachine !== "") {
       writer.uint32(26).string(message.virtualMachine);
+    }
+    if (message.internalNetwork !== undefined) {
+      writer.uint32(34).string(message.internalNetwork);
     }
     return writer;
   },
@@ -448,6 +453,14 @@ export const FloatingIpSpec: MessageFns<FloatingIpSpec> = {
             message.virtualMachine = reader.string();
             continue;
           }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.internalNetwork = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -469,6 +482,11 @@ export const FloatingIpSpec: MessageFns<FloatingIpSpec> = {
         : isSet(object.virtual_machine)
         ? globalThis.String(object.virtual_machine)
         : "",
+      internalNetwork: isSet(object.internalNetwork)
+        ? globalThis.String(object.internalNetwork)
+        : isSet(object.internal_network)
+        ? globalThis.String(object.internal_network)
+        : undefined,
     };
   },
 
@@ -483,6 +501,9 @@ export const FloatingIpSpec: MessageFns<FloatingIpSpec> = {
     if (message.virtualMachine !== "") {
       obj.virtualMachine = message.virtualMachine;
     }
+    if (message.internalNetwork !== undefined) {
+      obj.internalNetwork = message.internalNetwork;
+    }
     return obj;
   },
 
@@ -494,6 +515,7 @@ export const FloatingIpSpec: MessageFns<FloatingIpSpec> = {
     message.network = object.network ?? "";
     message.address = object.address ?? "";
     message.virtualMachine = object.virtualMachine ?? "";
+    message.internalNetwork = object.internalNetwork ?? undefined;
     return message;
   },
 };

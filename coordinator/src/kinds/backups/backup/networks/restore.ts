@@ -321,11 +321,14 @@ function restoreReservedIp(
 
     if (existing?.status.address !== saved.spec.address) refusePrecondition('it was released')
     if (existing.spec.virtualMachine !== '') refusePrecondition('it is assigned to another VM')
+
+    // Without its saved network, the address could lead to another interface of the VM.
+    const { internalNetwork } = saved.spec
     return decideUpdateFloatingIp(state, {
       type: 'UpdateFloatingIp',
       stamp: context.draft.stamp,
       name: saved.name,
-      spec: { ...existing.spec, virtualMachine },
+      spec: { ...existing.spec, virtualMachine, ...(internalNetwork && { internalNetwork }) },
       expectedResourceVersion: 0,
     })
   }

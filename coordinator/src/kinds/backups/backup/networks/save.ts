@@ -18,6 +18,7 @@ import { parseSelector } from '@keelson/shared/model'
 import type { ClosedDirections, StateView, VmRecord } from '../../../../state/index.ts'
 import { closedBy } from '../../../common/closed-vms.ts'
 import type { Labels } from '../../../common/command.ts'
+import { bound } from '../../../networks/floating-ip/binding.ts'
 import { reservedIpsOf } from '../../../networks/network/reserved-ips.ts'
 
 /** An object as a manifest for `apply` would describe it. Names are IDs. */
@@ -71,9 +72,11 @@ export function saveVm(state: StateView, vm: VmRecord): SavedVm {
 
   const groups = [...state.table('securityGroup').values()].filter(selectsVm)
   const closed = closedBy(groups) ?? vm.closed
-  const floatingIps = reservedIpsOf(state, vm.meta.name).map(({ meta, spec, status }) =>
-    toSavedObject({ meta, spec: { ...spec, address: status.address } }),
-  )
+  const floatingIps = reservedIpsOf(state, vm.meta.name).map((ip) => {
+    const { address, internalNetwork } = bound(state, ip).status
+    const spec = { ...ip.spec, address, ...(internalNetwork && { internalNetwork }) }
+    return toSavedObject({ meta: ip.meta, spec })
+  })
 
   return {
     ...toSavedObject(vm),
