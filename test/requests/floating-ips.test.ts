@@ -121,9 +121,10 @@ it('a floating IP leads to the network that it names, and to the same one after 
   await shop('CreateNetwork', network('admin', '10.2.0'))
   await shop('UpdateRouter', { ...EDGE, spec: { ...EDGE.spec, networks: ['lan', 'admin'] } })
 
-  const interfaces = [nic('admin', '10.2.0.5'), nic('lan', '10.1.0.5')].flatMap((one, index) =>
-    one.interfaces.map((first) => ({ ...first, name: `eth${index}` })),
-  )
+  const interfaces = [
+    { name: 'eth0', network: 'admin', ipAddresses: ['10.2.0.5'] },
+    { name: 'eth1', network: 'lan', ipAddresses: ['10.1.0.5'] },
+  ]
 
   await shop('CreateVirtualMachine', vm('two', { interfaces, disks: DISKS }))
   await shop('UpdateFloatingIp', ip('www', { virtualMachine: 'two', internalNetwork: 'lan' }))
@@ -146,12 +147,14 @@ it('a floating IP refuses a network that its VM is not in', () =>
   ).rejects.toThrow('has no interface in network "admin"'))
 
 it('an unreachable floating IP advises another network only if that has a route', async () => {
-  const messageOf = async () =>
-    (await shop('GetFloatingIp', { name: 'www' })).floatingIp.status.message
+  const expectMessage = async (pattern: RegExp) =>
+    expect(await shop('GetFloatingIp', { name: 'www' })).toMatchObject({
+      floatingIp: { status: { message: expect.stringMatching(pattern) } },
+    })
 
   await shop('UpdateRouter', EDGE)
-  expect(await messageOf()).toMatch(/--internal-network (shop\/)?lan$/)
+  await expectMessage(/--internal-network lan$/)
 
   await shop('UpdateRouter', { ...EDGE, spec: { networks: ['lan'] } })
-  expect(await messageOf()).toMatch(/to the external network$/)
+  await expectMessage(/to the external network$/)
 })

@@ -10,7 +10,7 @@ import { profileOf } from './versions.ts'
 const PARTNER = 'peer-node-id:1 conn-name:n2'
 const THIRD = 'peer-node-id:2 conn-name:n3'
 
-function connects(role, disk = 'UpToDate') {
+function connects(role: string, disk = 'UpToDate') {
   return [
     `connection ${PARTNER} connection:Connected role:${role}`,
     `peer-device ${PARTNER} replication:Established peer-disk:${disk}`,
@@ -27,9 +27,10 @@ const IS_CLIENT = `peer-device ${PARTNER} peer-client:yes`
 const ENDS = 'the coordinator ends the other writer'
 const RESENDS = 'the agent resends'
 
-const parse = (kind, text) => parseEvent(`${kind} ${text.replace(' ', ' name:data ')}`)
+const parse = (kind: string, text: string) =>
+  parseEvent(`${kind} ${text.replace(' ', ' name:data ')}`)!
 
-function startKernel(role, partnerRole = 'Primary') {
+function startKernel(role: string, partnerRole = 'Primary') {
   const state = createKernelState()
   const objects = [
     `resource role:${role}`,
@@ -44,7 +45,7 @@ function startKernel(role, partnerRole = 'Primary') {
 }
 
 /** Follows one of two primaries through the events, and returns the resync that is then due. */
-function resendAfter(events) {
+function resendAfter(events: readonly string[]) {
   const profile = profileOf('9.3.5', '9.34.0')
   let state = startKernel('Primary')
   let config = configFixture(2, {}, { primary: true, hasSecondPrimary: true })
@@ -54,14 +55,15 @@ function resendAfter(events) {
 
   const remember = () => {
     const kernel = state.find('data')
-    record = { ...record, ...findRecordUpdates({ config, kernel, profile, record }) }
+    const unused = { configHash: '', twoPrimaries: true, isDue: () => true }
+    record = { ...record, ...findRecordUpdates({ ...unused, config, kernel, profile, record }) }
   }
 
   for (const event of events) {
     remember()
 
     if (event === ENDS) config = configFixture(2, {}, { primary: true })
-    else if (event === RESENDS) record = { ...record, ...afterResend(record, dueResend()) }
+    else if (event === RESENDS) record = { ...record, ...afterResend(record, dueResend()!) }
     else if (event === 'restart') state = startKernel('Primary', 'Secondary')
     else state.apply(parse('change', event))
   }
@@ -108,12 +110,12 @@ it.each([
   ['no', []],
 ])('lets a third replica undo marked writes only once it has quorum: %s', (quorum, remedies) => {
   const state = startKernel('Secondary')
-  const events = [`device quorum:${quorum}`, `${connects('Primary')[1]} out-of-sync:0`, IS_LOST[1]]
+  const events = [`device quorum:${quorum}`, `${connects('Primary')[1]} out-of-sync:0`, IS_LOST[1]!]
   for (const event of [...events, `${connects('Primary')[1]} out-of-sync:4`]) {
     state.apply(parse('change', event))
   }
 
-  const resources = [state.find('data')]
+  const resources = [state.find('data')!]
   const { history } = findHealthProblems(resources, new Map(), 0)
   const { problems } = findHealthProblems(resources, history, 60_000)
   expect(problems.map(({ remedy }) => remedy)).toEqual(remedies)
