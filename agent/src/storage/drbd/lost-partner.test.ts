@@ -3,6 +3,7 @@ import { newRecord } from './context.ts'
 import { parseEvent } from './kernel/events.ts'
 import { createKernelState, findHealthProblems } from './kernel/index.ts'
 import { findRecordUpdates } from './plan.ts'
+import { peerRecordsOf } from './records.ts'
 import { afterResend, findResend } from './skipped-writes.ts'
 import { configFixture } from './testing.ts'
 import { profileOf } from './versions.ts'
@@ -49,7 +50,7 @@ function resendAfter(events: readonly string[]) {
   const profile = profileOf('9.3.5', '9.34.0')
   let state = startKernel('Primary')
   let config = configFixture(2, {}, { primary: true, hasSecondPrimary: true })
-  let record = newRecord(config)
+  let record = { ...newRecord(config), peers: peerRecordsOf(config) }
 
   const dueResend = () => findResend(record, state.find('data'))
 
@@ -82,7 +83,8 @@ it.each([
   ['nothing', 'returns as a primary', [...IS_LOST, ...connects('Primary'), STEPS_DOWN, ENDS]],
   ['the marked blocks to n3', 'is lost', [...IS_LOST, ENDS]],
   ['nothing', 'returns after that resync', [...IS_LOST, ENDS, RESENDS, ...connects('Secondary')]],
-  ['all blocks to n3', 'returns before it', [...IS_LOST, ENDS, ...connects('Secondary')]],
+  ['all blocks to n3', 'returns as a secondary', [...IS_LOST, ...connects('Secondary')]],
+  ['all blocks to n3', 'returns before that resync', [...IS_LOST, ENDS, ...connects('Secondary')]],
   [
     'all blocks to n3',
     'returns and leaves again',

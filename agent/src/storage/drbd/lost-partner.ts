@@ -22,27 +22,26 @@ export function followPartner({ config, kernel, record }: RoleInput): {
   const former = peers.find(({ nodeId }) => nodeId === recorded?.nodeId)
   const current = peers.find(({ role }) => role === 'Primary')
 
+  const pending = peers
+    .map(({ nodeId }) => nodeId)
+    .filter((nodeId) => !former?.hasSteppedDown && recorded?.thirdPeers.includes(nodeId))
+
   // One that returns as a primary completes its writes, and one without a disk erases no marks.
-  const isBack = former?.role === 'Secondary' && hasDisk(former) && !former.hasSteppedDown
-  const hasReturned = isBack || recorded?.hasReturned === true
-  const isSettled = former?.hasSteppedDown && !hasReturned
+  const isBack = former?.role === 'Secondary' && hasDisk(former)
+  if (isBack && pending.length > 0) return { partner: undefined, unmarkedPeers: pending }
+
   const thirdPeers = peers
     .filter(
-      (peer) =>
-        (!isSettled && recorded?.thirdPeers.includes(peer.nodeId)) ||
-        (current && peer !== current && hasDisk(peer)),
+      (peer) => pending.includes(peer.nodeId) || (current && peer !== current && hasDisk(peer)),
     )
     .map(({ nodeId }) => nodeId)
 
   // A secondary may lack later writes. A forced demotion makes it compare with the others anew.
   const isWriter = primary || kernel?.role === 'Primary'
   const nodeId = (current ?? recorded)?.nodeId
-  const isOver = !hasSecondPrimary && !current
-  if (hasReturned && (isOver || !isWriter)) return { partner: undefined, unmarkedPeers: thirdPeers }
-
   const isNeeded = isWriter && nodeId !== undefined && thirdPeers.length > 0
-  const partner = isNeeded ? { nodeId, thirdPeers, hasReturned, isOver } : undefined
-  return { partner, unmarkedPeers: [] }
+  const isOver = !hasSecondPrimary && !current
+  return { partner: isNeeded ? { nodeId, thirdPeers, isOver } : undefined, unmarkedPeers: [] }
 }
 
 /**

@@ -23,8 +23,6 @@ export interface Partner {
   readonly nodeId: number
   /** Node IDs of the other replicas that were connected beside it. */
   readonly thirdPeers: readonly number[]
-  /** It was lost as a primary, and has been connected as a secondary since. */
-  readonly hasReturned: boolean
   /** It can complete no further write. */
   readonly isOver: boolean
 }
