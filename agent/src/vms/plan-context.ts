@@ -31,6 +31,8 @@ export interface RunPermission {
   readonly heldSince?: number | undefined
   /** The name of a VM that must start first. */
   readonly after?: string | undefined
+  /** As in the spec, unless the node has waited too long for a coordinator. */
+  readonly startsAfter?: string | undefined
 }
 
 /** Everything that a plan depends on. */

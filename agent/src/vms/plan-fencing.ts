@@ -109,6 +109,7 @@ function whyStartBlocked(
     isCoordinatorConnected,
     replicatedVolumes = [],
     secondary: secondaryVolume,
+    startsAfter,
     volume,
   }: RunPermission,
   isFirstStartSinceBoot: boolean,
@@ -129,7 +130,10 @@ function whyStartBlocked(
     return `waiting for volume ${secondaryVolume} to become Primary on the VM's node`
   }
 
-  // VMs start in order of priority only after the node has booted.
+  // No order applies to a restart, which must work without a coordinator.
   if (!isFirstStartSinceBoot) return undefined
+  if (startsAfter === '') return 'waiting for its turn in the start order'
+  if (startsAfter) return `waiting for ${startsAfter}, which is earlier in the start order`
+
   return higherPriorityVm && `starts after ${higherPriorityVm}, whose priority is higher`
 }

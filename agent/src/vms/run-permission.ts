@@ -37,7 +37,7 @@ interface VolumeSummary
   readonly fingerprint: string
 }
 
-/** For this long after the agent starts, VMs wait for those with a higher priority. */
+/** How long VMs wait for a higher priority after a boot, or for their turn without a coordinator. */
 const START_ORDER_MS = 120_000
 const WORST_FIRST: readonly PeerVerdict[] = ['Refused', 'Unknown']
 
@@ -53,6 +53,7 @@ export function createRunPermissions(
 ): RunPermissions {
   const summaries = new Map<string, VolumeSummary>()
   const startOrderEndsAt = clock.now() + START_ORDER_MS
+  let connectedAt = clock.now()
 
   /**
    * Condenses the DRBD state of a VM's volumes on this node into one summary. `heldSince` is the
@@ -107,6 +108,10 @@ export function createRunPermissions(
 
     for (const { item, desired } of vms.values()) {
       const other = specOf(desired)
+
+      // One that waits for its turn may be waiting for this VM.
+      if (other?.startsAfter !== undefined) continue
+
       const isStarting = !item.report || item.report.status.state === 'Starting'
       if (other?.isRunning && (other.priority ?? 0) > priority && isStarting) return other.name
     }
@@ -134,11 +139,17 @@ export function createRunPermissions(
     of(uid) {
       const summary = summaries.get(uid)
       const spec = specOf(vms.get(uid)?.desired)
+
+      // Only tests run without a `cluster`.
+      const isCoordinatorConnected = cluster?.isCoordinatorConnected() ?? true
+      if (isCoordinatorConnected) connectedAt = clock.now()
+
+      const awaitsTurns = clock.now() < connectedAt + START_ORDER_MS
       return (
         summary && {
           ...summary,
-          // Only tests run without a `cluster`.
-          isCoordinatorConnected: cluster?.isCoordinatorConnected() ?? true,
+          isCoordinatorConnected,
+          startsAfter: awaitsTurns ? spec?.startsAfter : undefined,
           after: spec && findHigherPriorityVm(spec),
         }
       )

@@ -1,9 +1,11 @@
 /** Actions that change a VM's description, size, disks and interfaces. */
 import {
   checkName,
+  describeStartOrder,
   localName,
   type VirtualMachine,
   type VirtualMachineInterface,
+  type VirtualMachineStartOrder,
 } from '@keelson/shared/model'
 import { callApi, callApiJson, getVirtualMachine, updateVirtualMachine } from '@keelson/shared/web'
 import {
@@ -31,6 +33,7 @@ interface SpecJson {
   readonly displayName?: string
   readonly description?: string
   readonly compute?: object
+  readonly startOrder?: object | null
   readonly disks?: readonly Device[]
   readonly interfaces?: readonly Device[]
 }
@@ -47,6 +50,7 @@ interface SpecEdit
 }
 
 const MBIT = 1_000_000
+const AGENT_ANSWERS = 'Its guest agent answers'
 
 function specAction({ describe, patch, ...action }: SpecEdit): Action<VirtualMachine> {
   return {
@@ -132,6 +136,65 @@ export const RESIZE_VM: Action<VirtualMachine> = specAction({
   patch: ({ compute }, values) => ({ compute: { ...compute, ...computeOf(values) } }),
   describe: ({ cpus, memory }) =>
     `gets ${cpus} vCPU and ${memory}. Changes that cannot be hotplugged take effect at the next start.`,
+})
+
+function startOrderOf({ delay, order, timeout, wait }: Values): VirtualMachineStartOrder | null {
+  if (!Number(order)) return null
+
+  return {
+    order: Number(order),
+    waitForGuestAgent: Boolean(wait),
+    delaySeconds: Number(delay),
+    timeoutSeconds: Number(timeout),
+  }
+}
+
+/** Sets or removes the VM's place in the start order. */
+export const ORDER_VM: Action<VirtualMachine> = specAction({
+  title: 'Start order',
+  fieldsOf([vm]) {
+    const current = vm?.spec.startOrder
+    return [
+      {
+        name: 'order',
+        label: 'Order',
+        kind: 'number',
+        placeholder: 'None',
+        initial: String(current?.order ?? ''),
+        hint: "The owner's VMs with lower numbers start first, and stop last at a cluster shutdown.",
+        errorPattern: /start_order\.order/,
+      },
+      {
+        name: 'wait',
+        label: 'Later VMs wait until',
+        kind: 'choice',
+        placeholder: 'It runs',
+        options: [AGENT_ANSWERS],
+        initial: current?.waitForGuestAgent ? AGENT_ANSWERS : '',
+      },
+      {
+        name: 'delay',
+        label: 'Further delay in seconds',
+        kind: 'number',
+        placeholder: '0',
+        initial: String(current?.delaySeconds || ''),
+        errorPattern: /delay_seconds/,
+      },
+      {
+        name: 'timeout',
+        label: 'Timeout in seconds',
+        kind: 'number',
+        placeholder: '300',
+        initial: String(current?.timeoutSeconds || ''),
+        errorPattern: /timeout_seconds/,
+      },
+    ]
+  },
+  patch: (_, values) => ({ startOrder: startOrderOf(values) }),
+  describe(values) {
+    const startOrder = startOrderOf(values)
+    return startOrder ? `has the order ${describeStartOrder(startOrder)}` : 'has no start order'
+  },
 })
 
 const VOLUME_OPTIONS: Values = { 'CD-ROM': ',cd', 'Read-only disk': ',ro' }

@@ -16,7 +16,7 @@ import { withDeletedSnapshots, withEffects } from './consequences.ts'
 import { labelsAction } from './labels.ts'
 import { sameResource, sameSpec } from './preconditions.ts'
 import { protectionActions } from './protection.ts'
-import { DESCRIBE_VM, RESIZE_VM } from './vm-edit.ts'
+import { DESCRIBE_VM, ORDER_VM, RESIZE_VM } from './vm-edit.ts'
 import { HARD_POWER_ACTIONS, POWER_ACTIONS } from './vm-power.ts'
 import { REPAIR_ACTIONS } from './vm-repair.ts'
 import { CLONE_VM } from './vm-snapshot.ts'
@@ -72,6 +72,7 @@ export const VM_ACTIONS: readonly Action<VirtualMachine>[] = [
   RESIZE_VM,
   CLONE_VM,
   DESCRIBE_VM,
+  ORDER_VM,
   labelsAction('vm'),
   ...HARD_POWER_ACTIONS,
   ...REPAIR_ACTIONS,

@@ -7,6 +7,7 @@
  *   volume-phase    nodes, volumes     volumes (replicas of offline nodes, condition Compliant)
  *   machine-state   nodes, VMs         VMs (phase, conditions), moves them off lost nodes
  *   failover        volumes, VMs       the same, for VMs without quorum
+ *   start-order     VMs, presence      VMs (their turn to start, or to stop at a shutdown)
  *   hardware        profiles, inventory nodes (condition Conformant, allocatable), pools (Sound)
  *   disks           pools, tasks       pools (wear), drains failing ones, removes old tasks
  *   standbys        policies, VMs      VMs (failover node), events if capacity is lacking
@@ -64,6 +65,7 @@ import { advanceRebalances } from './rebalance.ts'
 import { createResyncController, type ResyncController } from './resyncs.ts'
 import { advanceSchedules } from './schedules.ts'
 import { createSchemaUpgradeController, type SchemaUpgradeDeps } from './schema-upgrade.ts'
+import { advanceStartOrder } from './start-order.ts'
 import { createTenantRecordController, recordTenantTraffic, recordTenantUsage } from './tenants.ts'
 import { createThrottle } from './throttle.ts'
 import { advanceEncryption } from './transit-encryption.ts'
@@ -211,6 +213,7 @@ export function startControllers(options: ControllerOptions): Controllers {
     volumePhase,
     vmState,
     start('failover', FAILOVER_PERIOD_MS, createFailoverController),
+    start('start-order', 1_000, (parts) => () => advanceStartOrder(parts), REST),
     hardware,
     failoverNodes,
     rebalance,

@@ -94,6 +94,22 @@ export interface VmRecord extends VirtualMachine {
   readonly diskImport?: DiskImport
   /** What its security groups last closed. It applies while the VM is in no group. */
   readonly closed?: ClosedDirections
+  /** Set while a VM with a start order is meant to run. */
+  readonly startTurn?: StartTurn
+}
+
+/** How far a VM has come in the start order. Later VMs wait until it is Up or TimedOut. */
+export type StartTurn =
+  | { readonly stage: 'Queued'; readonly after: string }
+  | { readonly stage: 'Starting'; readonly since: number }
+  | { readonly stage: 'Settling' | 'Up'; readonly since: number; readonly guest: GuestIdentity }
+  | { readonly stage: 'TimedOut' }
+
+/** Tells a running guest from its successor, and from one that has ended with its node's reboot. */
+export interface GuestIdentity {
+  readonly node: string
+  readonly bootId: string
+  readonly startedAt: number
 }
 
 /** The directions in which a VM has only the connections that a rule allows. */

@@ -50,6 +50,7 @@ export const COPY_RULES = {
     rollbacks: DROP,
     defaulted: RENEW,
     stopGrace: DROP,
+    startTurn: DROP,
     foundGuest: DROP,
     bootChange: DROP,
     closed: ['keep', 'keep', 'keep', 'drop'],
@@ -78,6 +79,7 @@ export const COPY_RULES = {
     volumeLocality: ['keep', 'keep', 'keep', 'drop'],
     evictionPolicy: ['keep', 'keep', 'keep', 'drop'],
     priority: ['keep', 'keep', 'keep', 'drop'],
+    startOrder: ['keep', 'keep', 'keep', 'drop'],
     cloudInit: ['keep', 'keep', 'keep', 'renew'],
     smbiosUuid: ['drop', 'drop', 'keep', 'keep'],
     // A copy that fails has to be deleted again.

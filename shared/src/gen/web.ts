@@ -4453,6 +4453,7 @@ const VirtualMachineSpecShape: Shape = {
   displayName: { maybe: '' },
   description: { maybe: '' },
   smbiosUuid: { maybe: '' },
+  startOrder: { maybe: () => VirtualMachineStartOrderShape },
 }
 
 const ComputeDemandShape: Shape = {
@@ -4508,6 +4509,13 @@ const CloudInitShape: Shape = {
   userData: '',
   loginUser: { maybe: '' },
   installGuestAgent: { maybe: false },
+}
+
+const VirtualMachineStartOrderShape: Shape = {
+  order: 0,
+  waitForGuestAgent: false,
+  delaySeconds: 0,
+  timeoutSeconds: 0,
 }
 
 const VirtualMachineStatusShape: Shape = {

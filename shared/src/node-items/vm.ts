@@ -89,6 +89,8 @@ const spec = v.object({
   starts: v.optional(integer(0)),
   /** A higher priority starts earlier after a boot and is OOM-killed later. Default: 0. */
   priority: v.optional(integer()),
+  /** It is not its turn to start. Names the VM that comes first, or is "" if that is undecided. */
+  startsAfter: v.optional(v.string()),
   hasTpm: v.optional(v.boolean()),
   /** The host NUMA nodes that it is bound to, in equal parts and in the order of the vCPUs. */
   numaNodes: v.optional(v.pipe(v.array(integer(0, 1023)), v.minLength(1))),

@@ -56,6 +56,7 @@ import {
 import { descriptionFlags, withDescription } from './description.ts'
 import { vmKind } from './kind.ts'
 import { readSpec } from './spec-file.ts'
+import { type StartOrderValues, startOrderFlags, withStartOrder } from './start-order.ts'
 import { waitForRunning } from './wait.ts'
 
 const FIRMWARE = {
@@ -83,11 +84,11 @@ export const create = defineVerb({
       'name',
       'guest CPU model; "baseline" selects the newest model that all eligible nodes support (default: see cluster vm-defaults)',
     ),
-    priority: wholeNumber(
-      'number',
-      'scheduling priority; higher values get capacity and start first (default: 0)',
-      [0, 2 ** 31 - 1],
-    ),
+    priority: wholeNumber('number', 'higher values get capacity first at a failover (default: 0)', [
+      0,
+      2 ** 31 - 1,
+    ]),
+    ...startOrderFlags,
     ...imageDiskFlags,
     volume: diskFlags.volume,
     network,
@@ -198,7 +199,7 @@ function loginHint(name: string, spec: VirtualMachineSpec | undefined): string |
   return `To log in: keelson vm ssh ${name}`
 }
 
-interface SpecValues extends ComputeValues, RuleValues {
+interface SpecValues extends ComputeValues, RuleValues, StartOrderValues {
   readonly disk: readonly NewDiskRequest[]
   readonly image: string | undefined
   readonly firmware: keyof typeof FIRMWARE | undefined
@@ -237,7 +238,7 @@ async function specOf(session: Session, flags: SpecValues): Promise<VirtualMachi
     given ?? (isFromImage || flags.loginUser ? { sshKeys: [], userData: '' } : undefined)
 
   return {
-    ...base,
+    ...withStartOrder(base, flags),
     runPolicy: flags.halted ? RunPolicy.RUN_POLICY_HALTED : base.runPolicy,
     compute: withHardware(computeOf(flags, base.compute, isFromImage), flags),
     rules: rulesOf(flags, base.rules),

@@ -25,6 +25,7 @@ import {
   virtualMachinePhaseToJSON,
 } from '@keelson/shared/api'
 import { formatBitRate } from '@keelson/shared/bit-rate'
+import { describeStartOrder } from '@keelson/shared/model'
 import {
   type Column,
   enumLabel,
@@ -102,6 +103,7 @@ export const vmKind: Kind<VirtualMachine> = {
       ['Machine type', status?.machineType ?? ''],
       ['On node drain', enumLabel(evictionOf(vm), 'EVICTION_POLICY_')],
       ['Priority', spec?.priority ? String(spec.priority) : ''],
+      ['Start order', spec?.startOrder ? describeStartOrder(spec.startOrder) : ''],
       ['Started', timeAndAge(status?.startedAt, nowMs)],
       ...(spec?.smbiosUuid ? [['SMBIOS UUID', spec.smbiosUuid] as const] : []),
       ...(spec?.deletionProtection ? [['Protection', 'deletion is refused'] as const] : []),

@@ -39,6 +39,7 @@ import { hardwareFlags, withHardwareChanges } from './hardware-flags.ts'
 import { vmKind } from './kind.ts'
 import { readVm } from './read.ts'
 import { readSpec } from './spec-file.ts'
+import { changesStartOrder, startOrderFlags, withStartOrder } from './start-order.ts'
 import { waitForChange } from './wait.ts'
 
 const RUN_POLICIES = {
@@ -71,6 +72,7 @@ export const update = defineVerb({
     unplug: texts('name', 'interfaces to remove, by name, such as eth1'),
     ...hardwareFlags,
     ...descriptionFlags,
+    ...startOrderFlags,
     runPolicy: choice(
       ['always', 'halted', 'manual', 'rerun-on-failure', 'once'],
       'run policy of the VM',
@@ -92,6 +94,7 @@ export const update = defineVerb({
     'vm update web --label tier=gold --remove-label spare',
     'vm update web --display-name "Web shop" --description "Ask Ada before a restart"',
     'vm update web --run-policy manual',
+    'vm update web --start-order 2 --start-wait guest-agent --start-delay 30s',
     'vm update web --file web.yaml --dry-run',
   ],
   async run({ args: { name }, flags, session }) {
@@ -111,7 +114,9 @@ export const update = defineVerb({
     const changesSpec =
       [cpu, cpuModel, description, displayName, file, guestOs, memory].some(
         (flag) => flag !== undefined,
-      ) || lists.flat().length > 0
+      ) ||
+      lists.flat().length > 0 ||
+      changesStartOrder(flags)
 
     const request = UpdateVirtualMachineRequest.fromPartial({
       name,
@@ -131,7 +136,7 @@ export const update = defineVerb({
       const vm = await get()
       const { directory } = session.terminal
       const read = file === undefined ? undefined : await readSpec(directory, file)
-      const base = read?.spec ?? requireResponseField(vm.spec, 'spec')
+      const base = withStartOrder(read?.spec ?? requireResponseField(vm.spec, 'spec'), flags)
       request.spec = withDescription(withHardwareChanges(changed(base, flags), flags), flags)
 
       // A whole spec has its own run policy.

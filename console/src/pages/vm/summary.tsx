@@ -1,5 +1,5 @@
 /** The configuration and placement of a VM. */
-import type { VirtualMachine } from '@keelson/shared/model'
+import { describeStartOrder, type VirtualMachine } from '@keelson/shared/model'
 import type { JSX } from 'preact'
 import { formatLabels } from '../../actions/index.ts'
 import { Facts, Section, State } from '../../components/index.ts'
@@ -39,6 +39,9 @@ export function Summary({ of: vm }: { readonly of: VirtualMachine }): JSX.Elemen
           ['Failover node', <NodeLink key="host" name={status.standbyNode} />],
           ...(status.rescue ? [['Rescue image', status.rescue.image] as const] : []),
           ['Run policy', humanizeName(spec.runPolicy)],
+          ...(spec.startOrder
+            ? [['Start order', describeStartOrder(spec.startOrder)] as const]
+            : []),
           ['Started', status.startedAt === undefined ? '–' : ago(status.startedAt)],
           ['Deletion protection', spec.deletionProtection ? 'on' : 'off'],
           ['Tenant', meta.tenant ?? 'administrator'],

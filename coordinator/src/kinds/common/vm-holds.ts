@@ -76,6 +76,9 @@ export function hasVmHold(state: StateView, vm: VmRecord, kind: VmHoldKind): boo
 /** Whether a hold keeps the VM out of its node's desired state. */
 export function isWithheld(state: StateView, vm: VmRecord): boolean {
   const hold = findVmHold(state, vm)
+
+  // It runs on until the VMs that start after it have stopped, which ends its turn.
+  if (hold?.kind === 'Shutdown' && vm.startTurn) return false
   return hold !== undefined && ruleOf(hold.kind).withholds === true
 }
 

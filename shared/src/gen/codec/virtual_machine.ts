@@ -50,6 +50,13 @@ export const cloudInitCodec = to.record<pb.CloudInit, model.CloudInit>({
   installGuestAgent: to.optional(to.bool),
 })
 
+export const virtualMachineStartOrderCodec = to.record<pb.VirtualMachineStartOrder, model.VirtualMachineStartOrder>({
+  order: to.number,
+  waitForGuestAgent: to.bool,
+  delaySeconds: to.number,
+  timeoutSeconds: to.number,
+})
+
 export const virtualMachineSpecCodec = to.record<pb.VirtualMachineSpec, model.VirtualMachineSpec>({
   runPolicy: runPolicyCodec,
   compute: to.required(computeDemandCodec),
@@ -64,6 +71,7 @@ export const virtualMachineSpecCodec = to.record<pb.VirtualMachineSpec, model.Vi
   displayName: to.optional(to.text),
   description: to.optional(to.text),
   smbiosUuid: to.optional(to.text),
+  startOrder: to.optional(virtualMachineStartOrderCodec),
 })
 
 export const numaReservationCodec = to.record<pb.NumaReservation, model.NumaReservation>({

@@ -90,6 +90,18 @@ export interface CloudInit {
   readonly installGuestAgent?: boolean
 }
 
+/** When a VM starts, and how long it keeps later VMs of the same owner waiting. */
+export interface VirtualMachineStartOrder {
+  /** From 1 to 1000. VMs with a lower number start first, and stop last at a cluster shutdown. */
+  readonly order: number
+  /** Whether later VMs wait until the guest agent reports an address, not only until the VM runs. */
+  readonly waitForGuestAgent: boolean
+  /** How much longer they wait after that; at most 3600. */
+  readonly delaySeconds: number
+  /** How long they wait for the VM to run, or for its guest agent; at most 3600, and 0 for 300. */
+  readonly timeoutSeconds: number
+}
+
 /** Desired state of a VM. */
 export interface VirtualMachineSpec {
   /** Run policy. */
@@ -130,6 +142,11 @@ export interface VirtualMachineSpec {
    * that omits it keeps the stored value.
    */
   readonly smbiosUuid?: string
+  /**
+   * Its place among the owner's VMs at a start, failover or cluster shutdown. Without it, the VM
+   * waits for no other, and none waits for it.
+   */
+  readonly startOrder?: VirtualMachineStartOrder
 }
 
 /** Resources reserved for a VM on one NUMA node. */

@@ -41,6 +41,8 @@ import { checkImportedHardware } from './imported-hardware.ts'
 
 const MIB = 2 ** 20
 const MAX_VCPUS = 1024
+const MAX_START_ORDER = 1000
+const MAX_START_WAIT_SECONDS = 3600
 /** 64 TiB per VM. */
 const MAX_MEMORY_BYTES = 2 ** 46
 const HUGEPAGE_SIZES: readonly number[] = [0, 2 * MIB, 1024 * MIB]
@@ -64,6 +66,7 @@ export function admitVmSpec(name: string, spec: VirtualMachineSpec): VirtualMach
   checkCompute(spec.compute, 'spec.compute')
   checkDescription(spec)
   checkImportedHardware(spec)
+  checkStartOrder(spec)
 
   const { disks } = spec
 
@@ -103,6 +106,22 @@ export function admitVmSpec(name: string, spec: VirtualMachineSpec): VirtualMach
     disks: admitDisks(name, disks),
     interfaces,
     ...(cloudInit && { cloudInit }),
+  }
+}
+
+function checkStartOrder({ startOrder }: VirtualMachineSpec): void {
+  if (!startOrder) return
+
+  const { delaySeconds, order, timeoutSeconds } = startOrder
+  if (order < 1 || order > MAX_START_ORDER) {
+    refuseField('spec.start_order.order', `must be from 1 to ${MAX_START_ORDER}`)
+  }
+
+  const waits = { delay_seconds: delaySeconds, timeout_seconds: timeoutSeconds }
+  for (const [field, seconds] of Object.entries(waits)) {
+    if (seconds > MAX_START_WAIT_SECONDS) {
+      refuseField(`spec.start_order.${field}`, `must be at most ${MAX_START_WAIT_SECONDS}`)
+    }
   }
 }
 

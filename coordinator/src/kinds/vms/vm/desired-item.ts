@@ -10,6 +10,7 @@ import { buildCloudInitSeed } from '../cloud-init/index.ts'
 import { desiredFailover } from './failover-delay.ts'
 import { desiredLayout, storageNameOfDisk } from './layout.ts'
 import { needsPlacement } from './phase.ts'
+import { awaitedBeforeStart } from './start-order.ts'
 import { stopSecondsOf } from './stop-grace.ts'
 import { diskLimitsOf } from './unsupported.ts'
 
@@ -79,6 +80,7 @@ export function desiredVmSpec(state: StateView, vm: VmRecord, node: string): Ite
     generation: meta.generation,
     starts: status.starts,
     priority: spec.priority || undefined,
+    startsAfter: awaitedBeforeStart(vm),
     hasTpm: tpm || undefined,
     numaNodes: isNumaBound ? numaNodes.map(({ numaNode }) => numaNode) : undefined,
     hardwareVersion: vm.hardwareVersion,

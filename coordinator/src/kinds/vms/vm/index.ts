@@ -19,6 +19,7 @@ import { decideRecordPasswordReset } from './password.ts'
 import { decidePowerVirtualMachine } from './power.ts'
 import { decideReportVirtualMachine } from './report.ts'
 import { virtualMachines } from './resource.ts'
+import { decideSetStartTurns, type StartTurnChange } from './start-order.ts'
 import { tenancy } from './tenancy.ts'
 import { decideRefreshVirtualMachines } from './update.ts'
 import { decideUpdateRequest } from './update-request.ts'
@@ -98,6 +99,7 @@ declare module '../../common/command.ts' {
       readonly report?: EngineReport
     }
     readonly RecordPasswordReset: { readonly name: string; readonly user: string }
+    readonly SetStartTurns: { readonly changes: readonly StartTurnChange[] }
     readonly RefreshVirtualMachines: { readonly machines: readonly string[] }
   }
 }
@@ -116,6 +118,7 @@ export const virtualMachine = defineKind({
     FinishVmStop: decideFinishVmStop,
     ReportVirtualMachine: decideReportVirtualMachine,
     RecordPasswordReset: decideRecordPasswordReset,
+    SetStartTurns: decideSetStartTurns,
     RefreshVirtualMachines: decideRefreshVirtualMachines,
   },
 })

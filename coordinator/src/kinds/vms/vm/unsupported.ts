@@ -121,6 +121,10 @@ function kubeVirtProblems(state: StateView, { meta, spec }: VirtualMachine): rea
         `KubeVirt cannot limit the I/O of disk ${name}; use a storage class without limits`,
     )
 
+  if ((spec.startOrder?.order ?? 0) > 1) {
+    problems.push('KubeVirt cannot wait for other VMs; use start order 1, or none')
+  }
+
   // A VM that Kubernetes manages gets its remaining settings from KubeVirt's own objects.
   if (meta.kubernetes) return problems
 

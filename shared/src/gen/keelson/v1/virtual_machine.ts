@@ -564,7 +564,26 @@ export interface VirtualMachineSpec {
    * The SMBIOS UUID that the guest sees from its next start; absent or empty for meta.uid. An update
    * that omits it keeps the stored value.
    */
-  smbiosUuid?: string | undefined;
+  smbiosUuid?:
+    | string
+    | undefined;
+  /**
+   * Its place among the owner's VMs at a start, failover or cluster shutdown. Without it, the VM
+   * waits for no other, and none waits for it.
+   */
+  startOrder?: VirtualMachineStartOrder | undefined;
+}
+
+/** When a VM starts, and how long it keeps later VMs of the same owner waiting. */
+export interface VirtualMachineStartOrder {
+  /** From 1 to 1000. VMs with a lower number start first, and stop last at a cluster shutdown. */
+  order: number;
+  /** Whether later VMs wait until the guest agent reports an address, not only until the VM runs. */
+  waitForGuestAgent: boolean;
+  /** How much longer they wait after that; at most 3600. */
+  delaySeconds: number;
+  /** How long they wait for the VM to run, or for its guest agent; at most 3600, and 0 for 300. */
+  timeoutSeconds: number;
 }
 
 /** cloud-init data, in addition to the VM's name and addresses. */
@@ -1758,6 +1777,7 @@ function createBaseVirtualMachineSpec(): VirtualMachineSpec {
     displayName: undefined,
     description: undefined,
     smbiosUuid: undefined,
+    startOrder: undefined,
   };
 }
 
@@ -1801,6 +1821,9 @@ export const VirtualMachineSpec: MessageFns<VirtualMachineSpec> = {
     }
     if (message.smbiosUuid !== undefined) {
       writer.uint32(186).string(message.smbiosUuid);
+    }
+    if (message.startOrder !== undefined) {
+      VirtualMachineStartOrder.encode(message.startOrder, writer.uint32(194).fork()).join();
     }
     return writer;
   },
@@ -1922,6 +1945,14 @@ export const VirtualMachineSpec: MessageFns<VirtualMachineSpec> = {
             message.smbiosUuid = reader.string();
             continue;
           }
+          case 24: {
+            if (tag !== 194) {
+              break;
+            }
+
+            message.startOrder = VirtualMachineStartOrder.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1981,6 +2012,11 @@ export const VirtualMachineSpec: MessageFns<VirtualMachineSpec> = {
         : isSet(object.smbios_uuid)
         ? globalThis.String(object.smbios_uuid)
         : undefined,
+      startOrder: isSet(object.startOrder)
+        ? VirtualMachineStartOrder.fromJSON(object.startOrder)
+        : isSet(object.start_order)
+        ? VirtualMachineStartOrder.fromJSON(object.start_order)
+        : undefined,
     };
   },
 
@@ -2025,6 +2061,9 @@ export const VirtualMachineSpec: MessageFns<VirtualMachineSpec> = {
     if (message.smbiosUuid !== undefined) {
       obj.smbiosUuid = message.smbiosUuid;
     }
+    if (message.startOrder !== undefined) {
+      obj.startOrder = VirtualMachineStartOrder.toJSON(message.startOrder);
+    }
     return obj;
   },
 
@@ -2052,6 +2091,138 @@ export const VirtualMachineSpec: MessageFns<VirtualMachineSpec> = {
     message.displayName = object.displayName ?? undefined;
     message.description = object.description ?? undefined;
     message.smbiosUuid = object.smbiosUuid ?? undefined;
+    message.startOrder = (object.startOrder !== undefined && object.startOrder !== null)
+      ? VirtualMachineStartOrder.fromPartial(object.startOrder)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseVirtualMachineStartOrder(): VirtualMachineStartOrder {
+  return { order: 0, waitForGuestAgent: false, delaySeconds: 0, timeoutSeconds: 0 };
+}
+
+export const VirtualMachineStartOrder: MessageFns<VirtualMachineStartOrder> = {
+  encode(message: VirtualMachineStartOrder, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.order !== 0) {
+      writer.uint32(8).uint32(message.order);
+    }
+    if (message.waitForGuestAgent !== false) {
+      writer.uint32(16).bool(message.waitForGuestAgent);
+    }
+    if (message.delaySeconds !== 0) {
+      writer.uint32(24).uint32(message.delaySeconds);
+    }
+    if (message.timeoutSeconds !== 0) {
+      writer.uint32(32).uint32(message.timeoutSeconds);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): VirtualMachineStartOrder {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseVirtualMachineStartOrder();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.order = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.waitForGuestAgent = reader.bool();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.delaySeconds = reader.uint32();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.timeoutSeconds = reader.uint32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): VirtualMachineStartOrder {
+    return {
+      order: isSet(object.order) ? globalThis.Number(object.order) : 0,
+      waitForGuestAgent: isSet(object.waitForGuestAgent)
+        ? globalThis.Boolean(object.waitForGuestAgent)
+        : isSet(object.wait_for_guest_agent)
+        ? globalThis.Boolean(object.wait_for_guest_agent)
+        : false,
+      delaySeconds: isSet(object.delaySeconds)
+        ? globalThis.Number(object.delaySeconds)
+        : isSet(object.delay_seconds)
+        ? globalThis.Number(object.delay_seconds)
+        : 0,
+      timeoutSeconds: isSet(object.timeoutSeconds)
+        ? globalThis.Number(object.timeoutSeconds)
+        : isSet(object.timeout_seconds)
+        ? globalThis.Number(object.timeout_seconds)
+        : 0,
+    };
+  },
+
+  toJSON(message: VirtualMachineStartOrder): unknown {
+    const obj: any = {};
+    if (message.order !== 0) {
+      obj.order = Math.round(message.order);
+    }
+    if (message.waitForGuestAgent !== false) {
+      obj.waitForGuestAgent = message.waitForGuestAgent;
+    }
+    if (message.delaySeconds !== 0) {
+      obj.delaySeconds = Math.round(message.delaySeconds);
+    }
+    if (message.timeoutSeconds !== 0) {
+      obj.timeoutSeconds = Math.round(message.timeoutSeconds);
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<VirtualMachineStartOrder>, I>>(base?: I): VirtualMachineStartOrder {
+    return VirtualMachineStartOrder.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<VirtualMachineStartOrder>, I>>(object: I): VirtualMachineStartOrder {
+    const message = createBaseVirtualMachineStartOrder();
+    message.order = object.order ?? 0;
+    message.waitForGuestAgent = object.waitForGuestAgent ?? false;
+    message.delaySeconds = object.delaySeconds ?? 0;
+    message.timeoutSeconds = object.timeoutSeconds ?? 0;
     return message;
   },
 };
