@@ -155,11 +155,8 @@ export interface PolicyHistory {
 
 /** A rebalance with what its bandwidth still owes for the moves it has begun. */
 export interface RebalanceRecord extends Rebalance {
-  readonly owed: {
-    readonly bytes: number
-    /** Paid off up to here. */
-    readonly at: number
-  }
+  /** The bandwidth limit that its running copy has; absent for none. */
+  readonly copyBytesPerSecond?: number
   /** ID of a drain plan that a user approved: moves go to its targets or not at all. */
   readonly approved?: string
   /** What a drain waits for before it begins its moves; absent once no pod is left. */

@@ -203,10 +203,13 @@ const CHANGES_BY_VERSION: Readonly<Record<number, SchemaChange>> = {
   25: { adds: ['networkSecret'] },
   26: additive(NEW_IN_SCHEMA_26, []),
   27: {
-    kinds: ['virtualMachine', 'volume'],
+    kinds: ['rebalance', 'virtualMachine', 'volume'],
     upgrade: (value, kind) => (kind === 'volume' ? withSoleCopies(value) : value),
     downgrade(value, kind) {
       additive(NEW_IN_SCHEMA_27, []).downgrade(value, kind)
+
+      // Earlier coordinators space a plan's copies out by the bytes that it has started.
+      if (kind === 'rebalance') return { owed: { bytes: 0, at: 0 }, ...value }
       return kind === 'volume' ? withQuorumHistory(value) : value
     },
   },

@@ -139,3 +139,33 @@ it("finishes a replica move whose target at first reaches only the source, which
   await journal.expectRecords(writer, 'refused', journal.acknowledged)
   await storage.expectEqualBytes('refused')
 })
+
+it("holds a drain's resync to its bandwidth limit, and lifts the limit afterward", async () => {
+  const { cluster, keelson, lab } = storage
+  for (const { meta } of (await keelson('volume list')).volumes) {
+    await keelson(`volume detach ${meta.name}`)
+    await keelson(`volume delete ${meta.name}`)
+  }
+
+  await keelson(`class create plain --replicas 3 ${PATIENT}`)
+  await keelson('node cordon n4')
+  await keelson('volume create paced --size 32MiB --class plain')
+  await keelson('node uncordon n4')
+  await storage.takeOver('paced', 'n1')
+  await lab
+    .host('n1')
+    .ok('dd if=/dev/urandom of=/run/keelson/volumes/paced bs=1M count=32 oflag=direct')
+  await keelson('volume detach paced')
+
+  await keelson('node drain n1 --bandwidth 512KiB')
+  await cluster.untilVolume('paced', isRedundant)
+
+  const target = lab.host('n4')
+  const log = await target.ok("dmesg | grep 'paced.*Resync done'")
+  const kibPerSecond = [...log.matchAll(/(\d+) K\/sec/g)].map(([, rate]) => Number(rate))
+  expect(kibPerSecond).not.toEqual([])
+  expect(Math.max(...kibPerSecond)).toBeLessThan(600)
+
+  await target.waitFor("! drbdsetup show paced | grep 'c-max-rate.*512k'")
+  await storage.expectEqualBytes('paced')
+})

@@ -67,6 +67,8 @@ export interface ReceiveOptions extends CallOptions {
   readonly grow: (sizeBytes: number) => Promise<void>
   /** Frees a range if the device supports it. The range may hold anything afterwards. */
   readonly discard: (offsetBytes: number, lengthBytes: number) => Promise<void>
+  /** Awaited after each segment, with the bytes that it took on the network. */
+  readonly pace?: ((receivedBytes: number) => Promise<void>) | undefined
 }
 
 /**
@@ -76,7 +78,7 @@ export interface ReceiveOptions extends CallOptions {
 export async function receiveBlocks(
   frames: FrameStream,
   device: BlockDevice,
-  { discard, grow, isMutable, onProgress }: ReceiveOptions,
+  { discard, grow, isMutable, onProgress, pace }: ReceiveOptions,
 ): Promise<void> {
   const totalBytes = Number((await frames.receive()).readBigUInt64BE())
   if ((await device.sizeBytes()) < totalBytes) await grow(totalBytes)
@@ -102,6 +104,7 @@ export async function receiveBlocks(
     }
 
     onProgress?.({ copiedBytes: offset + local.length, totalBytes })
+    await pace?.(reply.length)
   }
 
   await device.flush()

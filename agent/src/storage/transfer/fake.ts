@@ -58,7 +58,8 @@ export function createFakeTransferNetwork(
       async pull(request, { onProgress, signal }) {
         const target = volumeAt(disk, request.device)
         const totalBytes = target.sizeBytes
-        const tickBytes = Math.ceil((bytesPerSecond * TICK_MS) / 1_000)
+        const rate = Math.min(bytesPerSecond, request.transfer.bytesPerSecond ?? bytesPerSecond)
+        const tickBytes = Math.ceil((rate * TICK_MS) / 1_000)
         for (let copiedBytes = 0; copiedBytes < totalBytes; copiedBytes += tickBytes) {
           // Fail the copy if the source has become unavailable since the last tick.
           readSource(request)

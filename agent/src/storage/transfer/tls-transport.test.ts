@@ -83,6 +83,13 @@ describe('the TLS transport', () => {
     expect(await pull('n2', transferTo('n2'), 'for-n2')).toEqual(DATA)
   })
 
+  it('takes at least as long as the bandwidth limit requires', async () => {
+    const startedAt = performance.now()
+    const limited = { ...transferTo('n2'), bytesPerSecond: 4 * DATA.length }
+    expect(await pull('n2', limited, 'for-n2')).toEqual(DATA)
+    expect(performance.now() - startedAt).toBeGreaterThan(240)
+  })
+
   it('leaves out the DRBD metadata of a replicated volume', async () => {
     expect(await pull('n3', transferTo('n3'), 'for-n3')).toEqual(Buffer.from(DATA).fill(0, 4096))
   })

@@ -17,6 +17,7 @@ import type { CallOptions } from '../pools/index.ts'
 import { openBlockDevice } from './block-device.ts'
 import { receiveBlocks } from './block-sync.ts'
 import { createFrameStream } from './frames.ts'
+import { createPacer } from './pacer.ts'
 import { createSender, type Sender } from './sender.ts'
 import type { PullRequest, TransferTransport } from './transport.ts'
 
@@ -145,7 +146,9 @@ async function pull(
   try {
     // Unlike a snapshot, the volume itself could change during the copy, so all of it is verified.
     const isMutable = uid === transfer.volumeUid
-    await receiveBlocks(frames, device, { discard, grow, isMutable, onProgress })
+    const { bytesPerSecond } = transfer
+    const pace = bytesPerSecond ? createPacer(clock, bytesPerSecond, signal) : undefined
+    await receiveBlocks(frames, device, { discard, grow, isMutable, onProgress, pace })
   } finally {
     socket.destroy()
   }

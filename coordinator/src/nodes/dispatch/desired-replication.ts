@@ -21,6 +21,7 @@ import {
   isReplaced,
   mayResetReplica,
   readsAsZeros,
+  resyncLimitOf,
   shouldClearOutdated,
 } from '../../kinds/index.ts'
 import {
@@ -34,6 +35,9 @@ import {
   requiredCopies,
   type StateView,
 } from '../../state/index.ts'
+
+/** DRBD refuses higher rates. */
+const FASTEST_RESYNC_KIB_PER_SECOND = 4096 * 1024
 
 /**
  * Undefined if the replica is unreplicated or being removed, or if the agent has no replication
@@ -74,7 +78,7 @@ export function desiredReplication(
     quorum: copies !== undefined && own.quorum,
     ...(copies !== undefined && { copies }),
     onNoQuorum: policy.onNoQuorum ?? 'SuspendIO',
-    options: policy.options ?? {},
+    options: { ...policy.options, ...throttleOptions(resyncLimitOf(state, volume, replica.node)) },
     ...(firstSync && { firstSync }),
     primary: !parked && writer?.stage === 'Attached',
     ...(shared !== undefined && { twoPrimariesUntil: shared }),
@@ -103,6 +107,14 @@ function configuredReplicas(state: StateView, volume: Volume): readonly Replica[
   return volume.status.replicas.filter(
     (replica) => connected.includes(replica) || isRetired(volume, replica),
   )
+}
+
+/** The target of a resync sets its pace. `resync-rate` applies if a class turns the controller off. */
+function throttleOptions(bytesPerSecond: number | undefined): Record<string, string> {
+  if (bytesPerSecond === undefined) return {}
+
+  const rate = `${Math.min(Math.floor(bytesPerSecond / 1024), FASTEST_RESYNC_KIB_PER_SECOND)}k`
+  return { 'disk.c-max-rate': rate, 'disk.resync-rate': rate }
 }
 
 /** An administrator has paused all of the volume's resyncs, or the one to this node is queued. */

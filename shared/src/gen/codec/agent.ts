@@ -293,6 +293,7 @@ export const desiredTransferCodec = to.record<pb.DesiredTransfer, model.DesiredT
   volumeUid: to.optional(to.text),
   snapshotSizesBytes: to.list(to.int64),
   replicated: to.bool,
+  bytesPerSecond: to.optional(to.int64),
 })
 
 export const desiredStateCodec = to.record<pb.DesiredState, model.DesiredState>({

@@ -557,6 +557,8 @@ export interface DesiredTransfer {
   readonly snapshotSizesBytes: readonly number[]
   /** Whether the snapshots are of a DRBD backing device. Otherwise whole devices are copied. */
   readonly replicated: boolean
+  /** The most that the target may receive; absent for no limit. */
+  readonly bytesPerSecond?: number
 }
 
 /**

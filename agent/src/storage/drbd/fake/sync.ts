@@ -161,7 +161,7 @@ export function advanceResyncs(fabric: Fabric, group: ReplicaGroup, onChange: ()
     } else if (!sync.running) {
       sync.running = {
         since: fabric.clock.now(),
-        timer: fabric.clock.after((bytes / fabric.syncBytesPerSecond) * 1000, () => {
+        timer: fabric.clock.after((bytes / syncRateOf(fabric, sync.target)) * 1000, () => {
           const bitmap = dirtyBlocksFor(attachedMetadataOf(sync.source)!, nodeOf(sync.target))
           copy(group, sync, bitmap)
           updateThirdReplicaBitmaps(group, sync.source, sync.target, bitmap)
@@ -238,15 +238,21 @@ export function stopSync(fabric: Fabric, link: Link): void {
 }
 
 /** The bytes that are currently left to resync over a link. */
-export function outOfSyncBytes({ clock, syncBytesPerSecond }: Fabric, link: Link): number {
+export function outOfSyncBytes(fabric: Fabric, link: Link): number {
   const [a, b] = link.ends
   const bytes = dirtyBlockBytes(
     attachedMetadataOf(link.sync?.source ?? a)?.dirt.get(nodeOf(link.sync?.target ?? b)),
   )
   if (!link.sync?.running) return bytes
 
-  const seconds = (clock.now() - link.sync.running.since) / 1000
-  return Math.max(0, Math.round(bytes - seconds * syncBytesPerSecond))
+  const seconds = (fabric.clock.now() - link.sync.running.since) / 1000
+  return Math.max(0, Math.round(bytes - seconds * syncRateOf(fabric, link.sync.target)))
+}
+
+/** The target sets the pace. Only a limit in KiB per second is understood. */
+function syncRateOf({ syncBytesPerSecond }: Fabric, target: Member): number {
+  const limit = /^(\d+)k$/.exec(target.config.replication.options['disk.c-max-rate'] ?? '')
+  return limit ? Math.min(syncBytesPerSecond, Number(limit[1]) * 1024) : syncBytesPerSecond
 }
 
 /**

@@ -53,7 +53,7 @@ it('the estimated duration of a drain includes the time that moves wait for earl
   const oneMs = timeOf([copy])
   expect(timeOf([copy, copy])).toBe(oneMs)
   expect(timeOf([copy, { ...copy, after: [1] }]) / oneMs).toBeCloseTo(2)
-  expect(timeOf([copy, copy], { bandwidthBytesPerSecond: MIB })).toBe(1_000_000 + oneMs)
+  expect(timeOf([copy, copy], { bandwidthBytesPerSecond: MIB })).toBe(2_000_000)
 })
 
 it('the estimated duration of a drain includes the local disks that move with a VM', async () => {

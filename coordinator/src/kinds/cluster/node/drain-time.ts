@@ -56,7 +56,8 @@ export function estimateDrainTime(
   const slotFreeAtMs: number[] = Array(slotCount).fill(0)
 
   const endMsByMove = new Map<number, number>()
-  let earlierVolumeBytes = 0
+  const bytesPerMsLimit = (limits.bandwidthBytesPerSecond || Infinity) / 1_000
+  let lastCopyEndMs = 0
   for (const move of moves) {
     const vm =
       move.kind === 'Replica' ? undefined : state.virtualMachines.get(moveSubjectName(move))
@@ -64,24 +65,26 @@ export function estimateDrainTime(
     // Moving a VM that is not running only updates its record.
     if (vm && !runsOnAssignedNode(vm)) continue
 
-    // A volume copy waits until all earlier copies fit the bandwidth limit. VMs are not throttled.
-    const bytesPerSecondLimit = limits.bandwidthBytesPerSecond || Infinity
-    const throttledUntilMs = vm ? 0 : (1_000 * earlierVolumeBytes) / bytesPerSecondLimit
+    // Under a bandwidth limit, one move copies volumes at a time. Memory is not throttled.
+    const diskSizes = vm ? sizesOfDisksMovedWith(state, vm) : [move.copiedBytes]
+    const isThrottled = bytesPerMsLimit !== Infinity && diskSizes.length > 0
+    const throttledUntilMs = isThrottled ? lastCopyEndMs : 0
 
     // Every move also waits for a free slot, and for the moves that it depends on.
     const earliestSlot = slotFreeAtMs.indexOf(Math.min(...slotFreeAtMs))
     const dependencyEnds = move.after.map((number) => endMsByMove.get(number) ?? 0)
     const startMs = Math.max(slotFreeAtMs[earliestSlot]!, throttledUntilMs, ...dependencyEnds)
 
-    const plannedBytes = move.copiedBytes
-    const diskSizes = vm ? sizesOfDisksMovedWith(state, vm) : [plannedBytes]
-    const diskMs = diskSizes.reduce((sum, bytes) => sum + copyTimeMs('VolumeMove', bytes), 0)
+    const diskMs = diskSizes.reduce(
+      (sum, bytes) => sum + Math.max(copyTimeMs('VolumeMove', bytes), bytes / bytesPerMsLimit),
+      0,
+    )
     const memoryMs = vm ? copyTimeMs('VirtualMachineMove', vm.spec.compute.memoryBytes) : 0
     const endMs = startMs + diskMs + memoryMs
 
     slotFreeAtMs[earliestSlot] = endMs
     endMsByMove.set(move.number, endMs)
-    if (!vm) earlierVolumeBytes += plannedBytes
+    if (isThrottled) lastCopyEndMs = endMs
   }
 
   return { durationMs: Math.round(Math.max(0, ...slotFreeAtMs)), isAssumed }

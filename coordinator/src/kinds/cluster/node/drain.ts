@@ -148,8 +148,6 @@ function startDrain(
       bandwidthBytesPerSecond,
       windows: [],
     },
-    // No copied bytes count against the bandwidth limit yet.
-    owed: { bytes: 0, at: stamp.now },
   })
 
   return { operation, drain }

@@ -1,14 +1,18 @@
 /**
- * Limits a rebalance's average bandwidth with a leaky bucket. Starting a move adds its bytes as
- * debt, which shrinks at the current time window's rate. The next move starts when the debt is
- * zero, whatever the speed of each copy.
+ * Limits the bandwidth of a rebalance or drain. Under a limit, one move copies volumes at a time,
+ * and its target node throttles that copy.
  */
-import type { RebalanceLimits } from '@keelson/shared/model'
-import type { RebalanceRecord } from '../../../state/index.ts'
+import type { DesiredTransfer, Move, RebalanceLimits, Volume } from '@keelson/shared/model'
+import {
+  createSelection,
+  type Draft,
+  dataReplicas,
+  type RebalanceRecord,
+  type StateView,
+} from '../../../state/index.ts'
 
-/** The bytes of started moves that still count against the bandwidth limit at a given time. */
-export type BandwidthDebt = RebalanceRecord['owed']
-
+/** DRBD's lowest resync rate. */
+const SLOWEST_BYTES_PER_SECOND = 250 * 1024
 const MINUTE_MS = 60_000
 const MINUTES_OF_DAY = 24 * 60
 
@@ -34,22 +38,61 @@ export function bandwidthAt(
   return bandwidthBytesPerSecond === 0 ? Number.POSITIVE_INFINITY : bandwidthBytesPerSecond
 }
 
-/**
- * A rebalance limits its bandwidth with a leaky bucket: each started copy adds its size to a
- * "debt", which drains at the allowed rate. Given the debt at the time `debt.at`, returns the debt
- * at `now`. It is computed minute by minute, because the rate depends on the time of day.
- */
-export function remainingDebt(
-  debt: BandwidthDebt,
-  limits: RebalanceLimits,
-  now: number,
-): BandwidthDebt {
-  let { at, bytes } = debt
-  while (bytes > 0 && at < now) {
-    const intervalEnd = Math.min(now, (Math.floor(at / MINUTE_MS) + 1) * MINUTE_MS)
-    bytes -= (bandwidthAt(limits, at) * (intervalEnd - at)) / 1000
-    at = intervalEnd
-  }
+/** Records the limit that applies now, and tells the nodes whose copies it changes. */
+export function withCurrentBandwidth(draft: Draft, record: RebalanceRecord): RebalanceRecord {
+  const { copyBytesPerSecond: before, ...rest } = record
+  const rate = bandwidthAt(record.limits, draft.stamp.now)
+  const after = rate === Number.POSITIVE_INFINITY ? undefined : rate
 
-  return { bytes: Math.max(0, bytes), at: now }
+  // A window without bandwidth starts no copy, and lets a running one finish.
+  if (after === before || after === 0) return record
+
+  for (const { toNode } of runningMoves(record)) if (toNode !== '') draft.touchNode(toNode)
+  return { ...rest, ...(after && { copyBytesPerSecond: after }) }
+}
+
+/** Whether a move copies volumes. A VM takes along those that have no replica on its target. */
+export function copiesVolumes(state: StateView, { kind, subject, toNode }: Move): boolean {
+  if (kind === 'Replica') return true
+
+  const vm = state.virtualMachines.get(subject.slice('vm/'.length))
+  const volumes = vm?.status.disks.flatMap(({ volume }) => state.volumes.get(volume) ?? []) ?? []
+  return volumes.some(
+    (volume) =>
+      volume.status.move !== undefined || dataReplicas(volume).every(({ node }) => node !== toNode),
+  )
+}
+
+/** The moves that have started and not ended. */
+export function runningMoves({ moves, plan }: RebalanceRecord): readonly Move[] {
+  return plan.moves.filter((_, index) => moves[index]?.phase === 'Running')
+}
+
+/** The rate at which a node may resync its replica; undefined for no limit. */
+export function resyncLimitOf(state: StateView, volume: Volume, node: string): number | undefined {
+  return volume.status.move?.toNode === node ? copyLimitOf(state, volume) : undefined
+}
+
+/** The transfer of a volume's move, with the limit of the plan that the move belongs to. */
+export function limitedTransfer(state: StateView, volume: Volume): DesiredTransfer {
+  const bytesPerSecond = copyLimitOf(state, volume)
+  return { ...volume.status.move!.transfer!, ...(bytesPerSecond && { bytesPerSecond }) }
+}
+
+const limited = createSelection(
+  (record: RebalanceRecord) =>
+    record.copyBytesPerSecond !== undefined && runningMoves(record).length > 0,
+)
+
+function copyLimitOf(state: StateView, { meta, status }: Volume): number | undefined {
+  const { followsVm, offline, toNode, transfer } = status.move!
+  const subjects = [`volume/${meta.name}`, `vm/${followsVm}`]
+  const rate = limited(state.rebalances).find((record) =>
+    runningMoves(record).some(({ subject }) => subjects.includes(subject)),
+  )?.copyBytesPerSecond
+  if (rate === undefined) return undefined
+
+  // Snapshots are transferred while DRBD syncs the replica.
+  const streams = transfer && !offline && toNode !== '' ? 2 : 1
+  return Math.max(SLOWEST_BYTES_PER_SECOND, Math.floor(rate / streams))
 }

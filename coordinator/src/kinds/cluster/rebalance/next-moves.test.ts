@@ -84,7 +84,6 @@ function rebalance(
       copiedBytes: 0,
       message: '',
     })),
-    owed: { bytes: 0, at: NOW },
     ...over,
   }
 }
@@ -140,12 +139,12 @@ describe('the concurrency and bandwidth limits of a rebalance', () => {
       ['1 starts', '2 starts', '3 starts'],
     ],
     [
-      'a bandwidth limit lets one move start and throttles the others',
+      'a bandwidth limit lets one move copy at a time',
       { bandwidthBytesPerSecond: GIB },
       [
         '1 starts',
-        '2 waits: throttled: 1 GiB from earlier moves still counts against the limit of 1 GiB/s',
-        '3 waits: throttled: 1 GiB from earlier moves still counts against the limit of 1 GiB/s',
+        '2 waits: move 1 uses the bandwidth of 1 GiB/s',
+        '3 waits: move 1 uses the bandwidth of 1 GiB/s',
       ],
     ],
     [
@@ -160,13 +159,6 @@ describe('the concurrency and bandwidth limits of a rebalance', () => {
   it.each(cases)('%s', (_name, limits, expected) => {
     const record = rebalance(both, { limits: { ...FREE, ...limits } })
     expect(outcomes(world(TWO), record)).toEqual(expected)
-  })
-
-  it('a throttled move starts once enough time has passed for the bytes of earlier moves to fit the bandwidth limit', () => {
-    const limits = { ...FREE, bandwidthBytesPerSecond: GIB }
-    const record = rebalance([move(1, 'a')], { limits, owed: { bytes: 10 * GIB, at: NOW } })
-    expect(outcomes(world(TWO), record, NOW + 9_999)[0]).toContain('1 waits: ')
-    expect(outcomes(world(TWO), record, NOW + 10_000)).toEqual(['1 starts'])
   })
 
   it('a replica move that was started outside the rebalance counts against the limit per node', () => {

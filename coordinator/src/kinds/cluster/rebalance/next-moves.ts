@@ -19,7 +19,7 @@ import { pendingExpendableSnapshots } from '../../storage/replica/busy.ts'
 import { isFresh, isReporting } from '../../storage/replica/epochs.ts'
 import { hasOnlySnapshotsOn } from '../../storage/replica/move-start.ts'
 import { isConfirmedOff, isUsedOn } from '../../storage/replica/unreachable-node.ts'
-import { bandwidthAt, remainingDebt } from './bandwidth.ts'
+import { bandwidthAt, copiesVolumes, runningMoves } from './bandwidth.ts'
 
 /** A move with the reason why it cannot start. */
 export interface BlockedMove {
@@ -380,23 +380,19 @@ function createMoveCounter(state: StateView, limits: RebalanceRecord['limits']) 
   }
 }
 
-/**
- * Creates a tracker for a rebalance's limits on concurrent moves and on bandwidth. Bandwidth is
- * limited by spacing volume copies out: each copy adds its size to a debt that shrinks at the
- * allowed rate, and the next copy waits until the debt is zero.
- */
-function createLimits(
-  state: StateView,
-  { limits, owed: storedDebt }: RebalanceRecord,
-  now: number,
-) {
+/** Creates a tracker for a rebalance's limits on concurrent moves and on bandwidth. */
+function createLimits(state: StateView, record: RebalanceRecord, now: number) {
   const {
     counts: countByLimit,
     fullSlot: findReachedLimit,
     take: countMove,
-  } = createMoveCounter(state, limits)
+  } = createMoveCounter(state, record.limits)
 
-  let debtBytes = remainingDebt(storedDebt, limits, now).bytes
+  const rate = bandwidthAt(record.limits, now)
+  const isLimited = (move: Move): boolean =>
+    rate !== Number.POSITIVE_INFINITY && copiesVolumes(state, move)
+
+  let copying = runningMoves(record).find(isLimited)
 
   return {
     /** Why a move has to wait; undefined if it may begin. */
@@ -406,26 +402,14 @@ function createLimits(
         return `${reached.name} has ${countByLimit.get(reached.key)} of at most ${reached.most} moves`
       }
 
-      if (!copiesVolume(move)) return undefined
-
-      const rate = bandwidthAt(limits, now)
+      if (!isLimited(move)) return undefined
       if (rate === 0) return 'the policy allows no rebalance bandwidth at this time of day'
-      if (debtBytes === 0 || rate === Number.POSITIVE_INFINITY) return undefined
-      return `throttled: ${formatSize(debtBytes)} from earlier moves still counts against the limit of ${formatSize(rate)}/s`
+      return copying && `move ${copying.number} uses the bandwidth of ${formatSize(rate)}/s`
     },
     /** Counts a move that starts toward the limits. */
     take(move: Move): void {
       countMove(move.fromNode, move.toNode)
-
-      if (copiesVolume(move) && bandwidthAt(limits, now) !== Number.POSITIVE_INFINITY) {
-        const plannedBytes = move.copiedBytes
-        debtBytes += plannedBytes
-      }
+      if (isLimited(move)) copying = move
     },
   }
-}
-
-/** Whether a move copies volumes; a VM migration copies only memory. */
-function copiesVolume({ kind }: Move): boolean {
-  return kind === 'Replica'
 }

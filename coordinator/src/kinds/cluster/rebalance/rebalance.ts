@@ -44,8 +44,6 @@ export function decideApplyRebalance(
     phase: 'Running',
     limits: withDefaultLimits(state, limits),
     moves: plan.moves.map(({ number }) => waitingStatus(number)),
-    // No copied bytes count against the bandwidth limit yet.
-    owed: { bytes: 0, at: stamp.now },
   }
 
   // A dry run's writes are not committed: the API only returns this record as a preview. It shows

@@ -23,7 +23,7 @@ import { moveReplica } from '../../storage/replica/move-start.ts'
 import { snapshotsOn } from '../../storage/replica/snapshot-copies.ts'
 import { followingMoveOf, needsDiskMoves } from '../../vms/vm/local-disks.ts'
 import { migrateVm } from '../../vms/vm/migration.ts'
-import { remainingDebt } from './bandwidth.ts'
+import { withCurrentBandwidth } from './bandwidth.ts'
 import { drainTargetOf } from './drain-target.ts'
 import { moveFailoverNodes } from './failover-nodes.ts'
 import { moveSubjectName, nextMoves } from './next-moves.ts'
@@ -45,7 +45,7 @@ export function decideAdvanceRebalance(
   const draft = createDraft(state, stamp)
   if (!before || !isActive(before)) return draft.decision({ name: operation })
 
-  const withResults = recordFinishedMoves(draft, before)
+  const withResults = withCurrentBandwidth(draft, recordFinishedMoves(draft, before))
   const { eviction: pendingPodEviction, phase } = withResults
   const mayBegin = phase === 'Running' && !pendingPodEviction
   const withNextMove = mayBegin ? beginNextMove(draft, withResults) : withResults
@@ -180,7 +180,7 @@ function beginNextMove(draft: Draft, record: RebalanceRecord): RebalanceRecord {
   )
 
   // Try the startable moves in order, until the first that is not refused.
-  let { owed: bandwidthDebt, plan } = record
+  let { plan } = record
   for (const move of startableMoves.slice(0, ATTEMPTS_PER_STEP)) {
     const refusal = beginPlannedMove(draft, record, move)
     if (refusal !== undefined) {
@@ -199,30 +199,13 @@ function beginNextMove(draft: Draft, record: RebalanceRecord): RebalanceRecord {
     const plannedBytes = move.copiedBytes
     const copiedBytes = phase === 'Done' ? plannedBytes : 0
     statusChanges.set(move.number, { phase, copiedBytes })
-
-    // Charge the copy's size against the bandwidth limit, which delays the next copy.
-    if (move.kind === 'Replica') bandwidthDebt = debtAfterStarting(record, move, stamp.now)
     break
   }
 
   if (statusChanges.size === 0) return record
 
   const moves = record.moves.map((status) => ({ ...status, ...statusChanges.get(status.number) }))
-  return { ...record, plan, moves, owed: bandwidthDebt }
-}
-
-/**
- * Charges a replica copy to the plan's bandwidth limit. Returns the bytes that must be paid off at
- * the allowed rate before the next copy may start.
- */
-function debtAfterStarting(
-  { limits, owed: storedDebt }: RebalanceRecord,
-  move: Move,
-  now: number,
-): RebalanceRecord['owed'] {
-  const debt = remainingDebt(storedDebt, limits, now)
-  const plannedBytes = move.copiedBytes
-  return { ...debt, bytes: debt.bytes + plannedBytes }
+  return { ...record, plan, moves }
 }
 
 /**
@@ -246,7 +229,7 @@ function beginPlannedMove(draft: Draft, record: RebalanceRecord, move: Move): st
   const options: MoveOptions = {
     isDrain,
     takesDisks: isDrain && !drainTargetOf(record)?.vmsOnly,
-    diskBandwidthBytesPerSecond: record.limits.bandwidthBytesPerSecond,
+    diskBandwidthBytesPerSecond: record.copyBytesPerSecond ?? 0,
   }
 
   const refusal = beginMove(draft, move, options)

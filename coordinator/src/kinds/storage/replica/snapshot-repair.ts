@@ -154,7 +154,7 @@ function planRepair(
     .find((repair) => repair.snapshots.length > 0 && !whyCannotReceive(state, volume, repair))
 }
 
-/** Transfers are not throttled, so a node gets a repair only while it has no other transfer. */
+/** A repair is not throttled, so a node gets a repair only while it has no other transfer. */
 function isIdle(state: StateView, node: string): boolean {
   return transferProblem(state, node) === undefined && transfersOn(state, node).length === 0
 }

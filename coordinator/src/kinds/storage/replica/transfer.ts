@@ -23,6 +23,7 @@ import {
   poolId,
   type StateView,
 } from '../../../state/index.ts'
+import { limitedTransfer } from '../../cluster/rebalance/bandwidth.ts'
 import { findNode, isOnline } from '../../common/lookup.ts'
 import { refuseVolume } from '../../common/refuse.ts'
 import type { PoolLocation } from './allocation.ts'
@@ -142,7 +143,7 @@ const transferring = createSelection(({ status }: Volume) => status.move?.transf
 
 /** All transfers that are copying or verifying. */
 export function runningTransfers(state: StateView): readonly DesiredTransfer[] {
-  return transferring(state.volumes).map(({ status }) => status.move!.transfer!)
+  return transferring(state.volumes).map((volume) => limitedTransfer(state, volume))
 }
 
 /** The transfers that a node sends or receives. */
