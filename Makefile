@@ -123,7 +123,7 @@ golden: node_modules/.installed ## Rewrite golden outputs; read the diff before 
 SIM_NODE := node --min-semi-space-size=16 --max-semi-space-size=16 --no-parallel-scavenge \
 	--retain-maps-for-n-gc=1000 --no-flush-bytecode
 
-sim: node_modules/.installed ## Simulate whole clusters [SEED=n] [SEEDS=count] [FROM=1] [JOBS=cpus] [MIX=overlapping|moves|recovery|no-log|no-restores|safety|status|storage|sequential] [FAULT_SECONDS=120]
+sim: node_modules/.installed ## Simulate whole clusters [SEED=n] [SEEDS=count] [FROM=1] [JOBS=cpus] [MIX=overlapping|forecast|moves|recovery|no-log|no-restores|safety|status|storage|sequential] [FAULT_SECONDS=120]
 	$(SIM_NODE) test/sim/main.ts $(if $(SEED),--seed $(SEED),--seeds $(SEEDS) --from $(or $(FROM),1)) \
 		--mix $(or $(MIX),overlapping) --fault-seconds $(or $(FAULT_SECONDS),120) --jobs $(or $(JOBS),0)
 

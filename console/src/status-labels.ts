@@ -96,16 +96,20 @@ export function subjectHref(subject: string): string | undefined {
   return page && id ? routeHref(page, id) : undefined
 }
 
-/** The number of VMs and volumes that a loss would stop. */
+/** The number of resources that a loss would stop. Large clusters have no forecast. */
 export function stopCount(check: GuaranteeCheck): number {
-  const { breakCount, unprotectedCount = 0, unreplicatedCount = 0 } = check
-  return breakCount + unprotectedCount + unreplicatedCount
+  const { breakCount, forecast, unreplicatedCount = 0 } = check
+  if (!forecast) return breakCount + unreplicatedCount
+
+  const stops = forecast.gaps.filter(({ reason }) => reason !== 'NoFencing')
+  return stops.reduce((sum, { count }) => sum + count, breakCount)
 }
 
 /** The worst outcome of these losses. Large clusters are checked only for capacity. */
 export function lossState(checks: readonly GuaranteeCheck[]): StatusLabel {
   const stops = Math.max(0, ...checks.map(stopCount))
   if (stops > 0) return ['bad', `stops ${stops}`]
-  if (checks.some((check) => check.manualFailoverCount)) return ['warn', 'needs manual fencing']
+  if (checks.some(({ forecast }) => forecast?.outcome === 'Manual'))
+    return ['warn', 'needs manual fencing']
   return ['ok', checks[0]?.manualFailoverCount === undefined ? 'enough capacity' : 'VMs fail over']
 }

@@ -2,15 +2,27 @@
 import type { FailureTolerance } from '@keelson/shared/model'
 import { expect, it } from 'vitest'
 import { locateControlPlane, readBootId } from '../../coordinator/src/api/index.ts'
+import { findCommonCauses } from '../../coordinator/src/kinds/cluster/availability/common-causes.ts'
 import {
   type ControlPlane,
+  checkWithForecast,
   controlPlaneBlockers,
+  failoverVerdict,
   failureTolerance,
+  firstResultWithForecast,
 } from '../../coordinator/src/kinds/index.ts'
-import { fleetView, placedRules, verifyLoss } from '../../coordinator/src/placement/index.ts'
+import {
+  buildClusterModel,
+  fleetView,
+  placedRules,
+  simulateSteps,
+  verifyLoss,
+} from '../../coordinator/src/placement/index.ts'
+import { checkGuarantees } from '../../coordinator/src/placement-worker/guarantees.ts'
+import { createTrialState, type Write } from '../../coordinator/src/state/index.ts'
 import { helloOf } from '../../coordinator/src/testing/index.ts'
 import { startCluster, type TestCluster } from './cluster.ts'
-import { vm } from './examples.ts'
+import { createRoutedVm, vm } from './examples.ts'
 
 const NODES = ['n0', 'n1', 'n2']
 
@@ -167,4 +179,95 @@ it('finds the nodes that run the control plane by boot ID, address and host name
   })
 
   expect(voters.map(({ server }) => server)).toEqual(['n0', 'n0', 'n0', 'n1', 'witness'])
+})
+
+it('status, verify, simulate and the VM itself agree that it stops with the only coordinator', async () => {
+  await using cluster = await startCluster({ capabilities: ['machine-watchdog'], nodeCount: 3 })
+  const node = await createVm(cluster, NODES)
+  const { state } = cluster
+  const plane = planeOn([node])
+
+  expect(verdicts(cluster, plane)[1]).toBe('Stops NoControlPlane')
+  expect(failoverVerdict(state, state.virtualMachines.get('web')!, plane)).toMatchObject({
+    automatic: false,
+    reason: 'NoControlPlane',
+  })
+
+  const forecast = { gaps: [{ reason: 'NoControlPlane', subjects: ['vm/web'] }] }
+  const guarantee = { failureDomain: '', losses: 1, mode: 'Warn' } as const
+  const checks = checkGuarantees(state, { guarantees: [guarantee], tenant: '' })
+  const check = checks.find(({ domains }) => domains[0] === node)!
+  expect(checkWithForecast(state, plane, check)).toMatchObject({ unprotectedCount: 1, forecast })
+
+  const step = { type: 'FailNode', node } as const
+  const [played] = simulateSteps(buildClusterModel(fleetView(state)), [step])
+  expect(played!.summary).toContain('1 VM restarts')
+  expect(firstResultWithForecast(state, plane, step, played!)).toMatchObject({
+    summary: expect.stringContaining('1 VM stops'),
+    forecast,
+  })
+})
+
+it('a NAT gateway survives only if another node and a coordinator remain', async () => {
+  await using cluster = await startCluster({ nodeCount: 3 })
+  await createRoutedVm(cluster)
+  await cluster.wait(5)
+
+  const { exitNode } = cluster.state.table('router').get('edge')!.status
+  const gateways = (plane: ControlPlane) => failureTolerance(cluster.state, plane)!.gateways
+  expect(gateways(planeOn(NODES))).toEqual({ outcome: 'Survives', gaps: [] })
+  expect(gateways(planeOn([exitNode]))?.gaps).toMatchObject([{ reason: 'NoControlPlane' }])
+
+  for (const { disconnect, node } of cluster.agents) if (node !== exitNode) disconnect()
+  await cluster.wait(30)
+  expect(gateways(planeOn(NODES))?.gaps).toMatchObject([
+    { reason: 'NoGatewayNode', subjects: ['router/edge'] },
+  ])
+})
+
+it('names a volume whose replicas share their only switch, or worn drives of one kind', async () => {
+  await using cluster = await startCluster({ nodeCount: 3 })
+  await createVm(cluster, ['n0', 'n1'])
+
+  /** The common causes if n0 has the switch "a" and worn drives, and n1 is as given. */
+  function causesWith(switches: readonly string[], firmware: string, wearPercent: number) {
+    const state = createTrialState(cluster.state)
+    const hardware = { n0: [['a'], '1.0', 90], n1: [switches, firmware, wearPercent] } as const
+    const writes = Object.entries(hardware).flatMap(([node, [names, version, wear]]) => {
+      const links = names.map((chassisId) => ({ neighbour: { chassisId } }))
+      const disk = {
+        kernelName: 'sda',
+        links: [],
+        paths: [],
+        model: 'X',
+        firmware: version,
+      }
+      const id = [...state.nodeIndex.poolsOn(node)][0]!
+      const { meta, spec, status } = state.pools.get(id)!
+      const pool = {
+        meta,
+        spec: { ...spec, disks: ['/dev/sda'] },
+        status: { ...status, wearPercent: wear },
+      }
+      return [
+        { kind: 'inventory', id: `${node}/nics`, value: { name: 'nics', facts: { links } } },
+        {
+          kind: 'inventory',
+          id: `${node}/disks`,
+          value: { name: 'disks', facts: { disks: [disk] } },
+        },
+        { kind: 'pool', id, value: pool },
+      ]
+    })
+
+    state.apply(writes as unknown as Write[], state.revision + 1)
+    return findCommonCauses(state).map(({ problem, subject }) => `${subject}: ${problem}`)
+  }
+
+  expect(causesWith(['a', 'a'], '1.0', 80)).toEqual([
+    'volume/web-root: all replicas depend on the switch a',
+    'volume/web-root: all replicas are on nearly worn-out drives of model X with firmware 1.0',
+  ])
+  expect(causesWith(['a', 'b'], '2.0', 90)).toEqual([])
+  expect(causesWith([], '1.0', 79)).toEqual([])
 })

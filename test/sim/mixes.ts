@@ -8,6 +8,7 @@ import {
 } from './overlapping/simulate.ts'
 import { STORAGE_MIX } from './overlapping/storage-mix.ts'
 import { simulate, type Verdict } from './simulate.ts'
+import { FORECAST_MIX } from './status/forecast-mix.ts'
 import { STATUS_MIX } from './status/mix.ts'
 
 /** Each runs one seed, with faults for `faultMs`. */
@@ -24,5 +25,7 @@ export const MIXES: Readonly<Record<string, (seed: number, faultMs: number) => P
     storage: (seed, faultMs) => simulateOverlapping(seed, faultMs, { mix: STORAGE_MIX }),
     status: (seed, faultMs) =>
       simulateOverlapping(seed, faultMs, { mix: STATUS_MIX, isSafetyOnly: true }),
+    forecast: (seed, faultMs) =>
+      simulateOverlapping(seed, faultMs, { mix: FORECAST_MIX, isSafetyOnly: true }),
     sequential: simulate,
   }

@@ -141,6 +141,11 @@ const DEFINITIONS: Readonly<Record<Tier, readonly Definition[]>> = {
       'coordinator',
       'agent',
     ]),
+    script(
+      'failure-forecast',
+      'node test/sim/main.ts --mix forecast --seeds 12 --fault-seconds 30',
+      ['simulation', 'coordinator'],
+    ),
     script('simulation', 'node test/sim/main.ts --mix sequential --seeds 20', [
       'simulation',
       'coordinator',

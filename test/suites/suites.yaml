@@ -102,6 +102,7 @@
       simulation,
       overlapping-faults,
       storage-faults,
+      failure-forecast,
       long/simulation-1,
       long/simulation-2,
       long/simulation-3,

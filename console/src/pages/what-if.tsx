@@ -1,7 +1,16 @@
 /** Simulates the loss of a rack or node on a copy of the cluster state. */
 import { type Impact, type ImpactKind, RACK_LABEL, type WhatIfResult } from '@keelson/shared/model'
 import { whatIf } from '@keelson/shared/web'
-import { Bar, CopyCommand, Glyph, QueryView, Section, Subject, Table } from '../components/index.ts'
+import {
+  Bar,
+  CopyCommand,
+  Gaps,
+  Glyph,
+  QueryView,
+  Section,
+  Subject,
+  Table,
+} from '../components/index.ts'
 import { useQuery, useRacks } from '../data/index.ts'
 import { bytes, count, countWithNoun } from '../format.ts'
 import { routeHref, setQuery, useRoute } from '../route.ts'
@@ -88,7 +97,7 @@ function Played({ node, rack }: { readonly node: string | null; readonly rack: s
   )
 }
 
-function Follows({ of: { impactCounts, impacts } }: { readonly of: WhatIfResult }) {
+function Follows({ of: { forecast, impactCounts, impacts } }: { readonly of: WhatIfResult }) {
   const { query } = useRoute()
   const chosen = query.get('kind')
   const shown = impacts.filter(({ kind }) => !chosen || kind === chosen)
@@ -128,6 +137,7 @@ function Follows({ of: { impactCounts, impacts } }: { readonly of: WhatIfResult 
         />
       )}
       {shown.length > SHOWN && <p class="dim after">{count(shown.length - SHOWN)} more</p>}
+      <Gaps of={[forecast]} />
     </Section>
   )
 }

@@ -9,6 +9,9 @@ import type { Term } from './term.ts'
 
 const BOOT_ID_PATH = '/proc/sys/kernel/random/boot_id'
 const LOOPBACK = /^(localhost|::1|127\.[\d.]+)$/
+const RECENT_MS = 10_000
+
+const recentStatus = new WeakMap<Term['store'], { status: StoreStatus; at: number }>()
 
 /** The control plane, with the lists that the cluster status shows. */
 export interface LocatedControlPlane extends ControlPlane {
@@ -22,7 +25,26 @@ export async function readControlPlane({ pipeline, store }: Term): Promise<Locat
   return locateControlPlane(pipeline.state, await store.status())
 }
 
-/** The same for a status that was already read. */
+/** The same without waiting for a probe, except the first. For calls that are frequent. */
+export async function recentControlPlane(term: Term): Promise<LocatedControlPlane> {
+  const { clock, pipeline, store, whole } = term
+  const recent = recentStatus.get(store) ?? { status: await store.status(), at: clock.now() }
+  recentStatus.set(store, recent)
+
+  if (clock.now() - recent.at >= RECENT_MS) {
+    recent.at = clock.now()
+
+    // A store that fails ends the term, which reports the cause.
+    store.status().then(
+      (status) => Object.assign(recent, { status }),
+      () => undefined,
+    )
+  }
+
+  return locateControlPlane(whole ?? pipeline.state, recent.status)
+}
+
+/** Locates the members of a status that was already read. */
 export function locateControlPlane(
   state: StateView,
   status: Pick<StoreStatus, 'coordinators' | 'members' | 'registered' | 'voters'>,

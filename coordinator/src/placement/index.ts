@@ -69,4 +69,5 @@ export {
   createFlavorCounter,
   placedRules,
   simulateSteps,
+  withImpacts,
 } from './whatif/index.ts'

@@ -5173,6 +5173,9 @@ const FailureToleranceShape: Shape = {
   vms: () => ToleranceShape,
   controlPlane: () => ToleranceShape,
   kubernetes: { maybe: () => ToleranceShape },
+  gateways: { maybe: () => ToleranceShape },
+  apps: { maybe: () => ToleranceShape },
+  commonCauses: { maybe: () => ToleranceShape },
 }
 
 const ToleranceShape: Shape = {
@@ -6133,6 +6136,7 @@ const WhatIfResultShape: Shape = {
   copiedBytes: 0,
   brokenGuarantees: [() => GuaranteeCheckShape],
   report: { maybe: () => PlacementReportShape },
+  forecast: { maybe: () => ToleranceShape },
 }
 
 const ImpactShape: Shape = {
@@ -6177,6 +6181,7 @@ const GuaranteeCheckShape: Shape = {
   manualFailoverCount: { maybe: 0 },
   unprotectedCount: { maybe: 0 },
   unreplicatedCount: { maybe: 0 },
+  forecast: { maybe: () => ToleranceShape },
 }
 
 const GuaranteeShape: Shape = {

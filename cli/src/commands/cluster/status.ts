@@ -24,7 +24,7 @@ import { defineVerb } from '../../verb/index.ts'
 import { keeperColumns, summarizeArchive } from './archive.ts'
 import { coordinatorColumns, coordinatorRows } from './coordinator.ts'
 import { describeFindings } from './findings.ts'
-import { describeTolerance } from './tolerance.ts'
+import { describeGaps, describeTolerance } from './tolerance.ts'
 
 /** `cluster status`. */
 export const status = defineVerb({
@@ -72,6 +72,8 @@ function describeHealth(cluster: ClusterStatus, to: Description, wide: boolean):
     to.section('Survives the loss of any one node:', (inner) =>
       describeTolerance(failureTolerance, inner),
     )
+
+    to.section('Common causes:', (inner) => describeGaps(failureTolerance.commonCauses, inner))
   }
 }
 

@@ -2,7 +2,12 @@
  * Formats the part of `cluster status` that says whether data, VMs and the control plane would
  * survive a node failure.
  */
-import { FailureOutcome, type FailureTolerance, type ToleranceGap } from '@keelson/shared/api'
+import {
+  FailureOutcome,
+  type FailureTolerance,
+  type Tolerance,
+  type ToleranceGap,
+} from '@keelson/shared/api'
 import type { Description, Tone } from '../../output/index.ts'
 
 const NAMED = 3
@@ -16,12 +21,14 @@ const OUTCOMES: Readonly<Partial<Record<FailureOutcome, readonly [string, Tone]>
 
 /** One verdict for each part, followed by what it lacks. */
 export function describeTolerance(
-  { controlPlane, data, kubernetes, vms }: FailureTolerance,
+  { apps, controlPlane, data, gateways, kubernetes, vms }: FailureTolerance,
   to: Description,
 ): void {
   for (const [part, tolerance] of Object.entries({
     Data: data,
     VMs: vms,
+    ...(gateways && { 'NAT gateways': gateways }),
+    ...(apps && { Apps: apps }),
     'Control plane': controlPlane,
     ...(kubernetes && { 'Kubernetes control plane': kubernetes }),
   })) {
@@ -29,6 +36,11 @@ export function describeTolerance(
     to.line(`${part}: ${verdict}`, tone)
     for (const gap of tolerance?.gaps ?? []) to.line(`  ${gapText(gap)}`)
   }
+}
+
+/** One line for each cause, with the resources that it takes down. */
+export function describeGaps(tolerance: Tolerance | undefined, to: Description): void {
+  for (const gap of tolerance?.gaps ?? []) to.line(gapText(gap), 'warning')
 }
 
 function gapText({ count, problem, remedy, subjects }: ToleranceGap): string {

@@ -12,6 +12,7 @@ import { KeelsonError } from '@keelson/shared/errors'
 import { type Column, describe, enumLabel, type Tone, type View } from '../../output/index.ts'
 import { listJson } from '../../resource/index.ts'
 import { defineVerb, text, texts, toggle, wholeNumber } from '../../verb/index.ts'
+import { describeGaps } from '../cluster/tolerance.ts'
 import { expandLabelAlias, shortLabel } from './label.ts'
 import { shortageColumns } from './shortage.ts'
 
@@ -118,18 +119,22 @@ function proofView(response: VerifyGuaranteesResponse, full: boolean): View {
       const held = broken.length === 0 ? 'All hold' : `${holding.length} of ${checks.length} hold`
       to.line(`${held} at revision ${resourceVersion}.`, broken.length === 0 ? 'good' : 'bad')
 
-      if (checks.some((check) => check.unreplicatedCount)) {
-        to.line(
-          'Some volumes would lose their only replica; see keelson cluster status.',
-          'warning',
+      const exposed = checks.filter(({ forecast }) => forecast?.gaps.length)
+      for (const check of full ? exposed : exposed.slice(0, DETAILED)) {
+        to.section(`Outside the guarantee, ${formatLostDomains(check)} would stop:`, (inner) =>
+          describeGaps(check.forecast, inner),
         )
       }
 
-      if (checks.some((check) => check.manualFailoverCount || check.unprotectedCount)) {
+      if (!full && exposed.length > DETAILED) {
         to.line(
-          'Some VMs would not fail over automatically; see keelson cluster status.',
-          'warning',
+          `… and ${exposed.length - DETAILED} more such scenarios (--full lists them)`,
+          'faint',
         )
+      }
+
+      if (checks.some(({ forecast, unreplicatedCount }) => !forecast && unreplicatedCount)) {
+        to.line('Some volumes would lose their only replica.', 'warning')
       }
 
       return to.text()

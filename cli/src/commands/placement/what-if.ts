@@ -19,6 +19,7 @@ import {
 } from '../../output/index.ts'
 import { listJson } from '../../resource/index.ts'
 import { defineVerb, labels, restArguments, texts, toggle } from '../../verb/index.ts'
+import { describeGaps } from '../cluster/tolerance.ts'
 import { describeReport } from './report-view.ts'
 import { shortageColumns } from './shortage.ts'
 import { formatLostDomains, impactColumns } from './verify.ts'
@@ -87,6 +88,8 @@ function describeResult(to: Description, result: WhatIfResult, most: number): vo
     inner.table(impactColumns, impacts.slice(0, most))
     moreLine(inner, all - Math.min(most, impacts.length))
   })
+
+  to.section('Why these stop or wait:', (inner) => describeGaps(result.forecast, inner))
 
   const toCopy = result.copiedBytes > 0n ? `, ${size(result.copiedBytes)} to copy` : ''
   to.section(`Moves (${moveCount}${toCopy}):`, (inner) => {

@@ -1,12 +1,7 @@
 /** Shows whether the cluster would survive the loss of a node or a rack. */
-import type {
-  FailureOutcome,
-  FailureTolerance,
-  GuaranteeCheck,
-  ToleranceGap,
-} from '@keelson/shared/model'
+import type { FailureOutcome, FailureTolerance, GuaranteeCheck } from '@keelson/shared/model'
 import type { JSX } from 'preact'
-import { type Column, QueryView, Section, State, Subject, Table } from '../../components/index.ts'
+import { type Column, Gaps, QueryView, Section, State, Table } from '../../components/index.ts'
 import { useFailureImpact, useTolerance } from '../../data/index.ts'
 import { routeHref } from '../../route.ts'
 import { lossState, type StatusLabel, stopCount } from '../../status-labels.ts'
@@ -27,12 +22,21 @@ const COLUMNS: readonly Column<Row>[] = [
   ['', ([, [tone, word]]) => <State tone={tone}>{word}</State>],
 ]
 
-function nodeRows({ controlPlane, data, kubernetes, vms }: FailureTolerance): readonly Row[] {
+function nodeRows({
+  apps,
+  controlPlane,
+  data,
+  gateways,
+  kubernetes,
+  vms,
+}: FailureTolerance): readonly Row[] {
   const rows: Row[] = [
     ['any node: data', OUTCOMES[data.outcome]],
     ['any node: VMs', OUTCOMES[vms.outcome]],
     ['any node: control plane', OUTCOMES[controlPlane.outcome]],
   ]
+  if (gateways) rows.push(['any node: NAT gateways', OUTCOMES[gateways.outcome]])
+  if (apps) rows.push(['any node: apps', OUTCOMES[apps.outcome]])
   if (kubernetes) rows.push(['any node: Kubernetes', OUTCOMES[kubernetes.outcome]])
   return rows
 }
@@ -45,29 +49,8 @@ function rackRows(racks: readonly GuaranteeCheck[]): readonly Row[] {
     .map((check) => [check.domains.join(' and '), lossState([check])])
 }
 
-function Gap({
-  of: {
-    count,
-    problem,
-    remedy,
-    subjects: [first = ''],
-  },
-}: {
-  readonly of: ToleranceGap
-}): JSX.Element {
-  return (
-    <p class="dim after">
-      <Subject of={first}>{first}</Subject>
-      {count > 1 && ` and ${count - 1} more`}: {problem}; {remedy}.
-    </p>
-  )
-}
-
 export function FailureToleranceSummary(): JSX.Element {
   const tolerance = useTolerance()
-  const parts = tolerance
-    ? [tolerance.data, tolerance.vms, tolerance.controlPlane, tolerance.kubernetes]
-    : []
 
   return (
     <Section title="Failure tolerance" aside={<a href={routeHref('capacity')}>Details</a>}>
@@ -86,11 +69,7 @@ export function FailureToleranceSummary(): JSX.Element {
           )
         }}
       </QueryView>
-      {parts
-        .flatMap((part) => part?.gaps ?? [])
-        .map((gap) => (
-          <Gap key={gap.problem + gap.remedy} of={gap} />
-        ))}
+      <Gaps of={Object.values(tolerance ?? {})} />
     </Section>
   )
 }

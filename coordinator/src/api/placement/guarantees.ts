@@ -7,7 +7,7 @@ import { guaranteeCheckCodec, guaranteeCodec } from '@keelson/shared/codec'
 import { KeelsonError } from '@keelson/shared/errors'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
 import { type GuaranteeCheck, MAX_ITEMS } from '@keelson/shared/model'
-import { withFailover, withFieldPath } from '../../kinds/index.ts'
+import { checkWithForecast, withFieldPath } from '../../kinds/index.ts'
 import { checkOneGuarantee } from '../../placement/index.ts'
 import type { RunPlacementQuery } from '../../placement-worker/index.ts'
 import { requireReadAccess } from '../authorization.ts'
@@ -47,7 +47,9 @@ export function guaranteeHandlers(
 
       // The counts cover all tenants.
       const plane = tenant === '' && !term.isRecalled && (await readControlPlane(term))
-      const checks = plane ? answer.map((one) => withFailover(pipeline.state, plane, one)) : answer
+      const checks = plane
+        ? answer.map((one) => checkWithForecast(pipeline.state, plane, one))
+        : answer
       const response = {
         allHold: checks.every(({ holds }) => holds),
         checks: checks.map((check) =>

@@ -10,10 +10,11 @@ import {
   type WhatIfResult,
   type WhatIfStep,
 } from '@keelson/shared/model'
-import { withFieldPath } from '../../kinds/index.ts'
+import { firstResultWithForecast, withFieldPath } from '../../kinds/index.ts'
 import { checkPolicy } from '../../placement/index.ts'
 import type { RunPlacementQuery } from '../../placement-worker/index.ts'
 import { requireReadAccess } from '../authorization.ts'
+import { readControlPlane } from '../control-plane.ts'
 import type { CurrentTerm } from '../term.ts'
 import { admitFlavor } from './demand.ts'
 import { truncateGuaranteeCheck } from './guarantees.ts'
@@ -33,7 +34,8 @@ export function whatIfHandlers(
   return {
     async whatIf(request, context) {
       requireReadAccess(context)
-      const { pipeline } = current(context)
+      const term = current(context)
+      const { pipeline } = term
       const { length } = request.steps
       if (length < 1 || length > MOST_STEPS) {
         throw new KeelsonError(
@@ -50,8 +52,15 @@ export function whatIfHandlers(
       checkSum(steps, 'Place', MOST_PLACED)
 
       const { answer, revision } = await ask(pipeline.state, 'whatIf', steps, context.signal)
+      const plane = !term.isRecalled && (await readControlPlane(term))
+      const results = answer.map((result, index) =>
+        plane && index === 0
+          ? firstResultWithForecast(pipeline.state, plane, steps[0]!, result)
+          : result,
+      )
+
       const response = {
-        results: answer.map((result) => whatIfResultCodec.write(cut(result, request.full))),
+        results: results.map((result) => whatIfResultCodec.write(cut(result, request.full))),
         resourceVersion: BigInt(revision),
       }
 

@@ -6,6 +6,7 @@ import type { VirtualMachineServiceService } from '@keelson/shared/api'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
 import { failoverVerdict, requireFound, virtualMachines } from '../../kinds/index.ts'
 import { requireReadAccess } from '../authorization.ts'
+import { recentControlPlane } from '../control-plane.ts'
 import { presentRecord } from '../resource.ts'
 import type { CurrentTerm } from '../term.ts'
 
@@ -16,9 +17,10 @@ export function getVmHandler(
   return async ({ name }, context) => {
     requireReadAccess(context)
     const term = current(context)
+    const plane = term.isRecalled ? undefined : await recentControlPlane(term)
     const { state } = term.pipeline
     const vm = requireFound(state.table('virtualMachine').get(name), virtualMachines.noun, name)
-    const failover = term.isRecalled ? undefined : failoverVerdict(term.whole ?? state, vm)
+    const failover = plane && failoverVerdict(term.whole ?? state, vm, plane)
     const status = failover ? { ...vm.status, failover } : vm.status
     const virtualMachine = presentRecord(term, virtualMachines, { ...vm, status })
     await term.pipeline.settled()

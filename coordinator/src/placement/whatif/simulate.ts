@@ -135,19 +135,11 @@ function resultOf(
   brokenGuarantees: readonly GuaranteeCheck[],
   report: WhatIfResult['report'],
 ): WhatIfResult {
-  const impacts = worstFirst(effects.impacts)
-  const impactCounts = countsOf(impacts)
-  const { copiedBytes, moves, shortages } = effects
-
-  const parts = [...impactCounts.map(countText), ...movesText(effects)]
-  if (brokenGuarantees.length > 0) {
-    parts.push(plural(brokenGuarantees.length, ...BROKEN_GUARANTEE_PHRASES))
-  }
-
-  return {
-    summary: parts.length > 0 ? `${headline}: ${parts.join('; ')}` : headline,
-    impacts,
-    impactCounts,
+  const { copiedBytes, impacts, moves, shortages } = effects
+  const result = {
+    summary: headline,
+    impacts: [],
+    impactCounts: [],
     shortages,
     moves,
     moveCount: moves.length,
@@ -155,6 +147,30 @@ function resultOf(
     brokenGuarantees,
     ...(report && { report }),
   }
+
+  return summarized(result, headline, impacts)
+}
+
+/** The result of a failure with other impacts. Its headline, such as "n1 fails", has no colon. */
+export function withImpacts(result: WhatIfResult, impacts: readonly Impact[]): WhatIfResult {
+  return summarized(result, result.summary.split(': ')[0]!, impacts)
+}
+
+function summarized(
+  result: WhatIfResult,
+  headline: string,
+  unsorted: readonly Impact[],
+): WhatIfResult {
+  const impacts = worstFirst(unsorted)
+  const impactCounts = countsOf(impacts)
+
+  const parts = [...impactCounts.map(countText), ...movesText(result)]
+  if (result.brokenGuarantees.length > 0) {
+    parts.push(plural(result.brokenGuarantees.length, ...BROKEN_GUARANTEE_PHRASES))
+  }
+
+  const summary = parts.length > 0 ? `${headline}: ${parts.join('; ')}` : headline
+  return { ...result, summary, impacts, impactCounts }
 }
 
 /** Sorts by severity. Impacts of the same kind keep their order, which is by importance. */
@@ -187,7 +203,7 @@ function countText({ count, kind }: ImpactCount): string {
 }
 
 /** The summary phrase for a step's moves, as a list that is empty if there are no moves. */
-function movesText({ copiedBytes, moves }: StepEffects): string[] {
+function movesText({ copiedBytes, moves }: WhatIfResult): string[] {
   if (copiedBytes > 0) {
     return [`${plural(moves.length, 'move')}, ${formatSize(copiedBytes)} to copy`]
   }

@@ -18,6 +18,8 @@ export function availabilityMetrics(
     vms: tolerance.vms,
     control_plane: tolerance.controlPlane,
     ...(tolerance.kubernetes && { kubernetes: tolerance.kubernetes }),
+    ...(tolerance.gateways && { gateways: tolerance.gateways }),
+    ...(tolerance.apps && { apps: tolerance.apps }),
   }
 
   return [
@@ -38,7 +40,7 @@ export function availabilityMetrics(
     ),
     gauge(
       'node_failure_tolerated',
-      'Whether the part (data, vms, control_plane or kubernetes) recovers automatically from any one node failure.',
+      'Whether the part (data, vms, gateways, apps, control_plane or kubernetes) recovers automatically from any one node failure.',
       Object.entries(parts ?? {}).map(([part, { outcome }]) => ({
         labels: { part },
         value: Number(outcome === 'Survives' || outcome === 'Empty'),

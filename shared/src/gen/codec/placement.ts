@@ -4,6 +4,7 @@ import type * as pb from '../keelson/v1/placement.ts'
 import * as to from '../../codec/record.ts'
 import { nodeVerdictCodec, placementReportCodec } from './placement_report.ts'
 import { virtualMachineDemandCodec, volumeDemandCodec } from './placement_demand.ts'
+import { toleranceCodec } from './cluster.ts'
 
 export const impactKindCodec = to.oneOf<pb.ImpactKind, model.ImpactKind>({ 1: 'Restarts', 2: 'RedundancyReduced', 3: 'RedundancyLost', 4: 'Stops', 5: 'Unavailable', 6: 'DataLost' })
 
@@ -122,6 +123,7 @@ export const guaranteeCheckCodec = to.record<pb.GuaranteeCheck, model.GuaranteeC
   manualFailoverCount: to.optional(to.number),
   unprotectedCount: to.optional(to.number),
   unreplicatedCount: to.optional(to.number),
+  forecast: to.optional(toleranceCodec),
 })
 
 export const whatIfResultCodec = to.record<pb.WhatIfResult, model.WhatIfResult>({
@@ -134,6 +136,7 @@ export const whatIfResultCodec = to.record<pb.WhatIfResult, model.WhatIfResult>(
   copiedBytes: to.int64,
   brokenGuarantees: to.list(guaranteeCheckCodec),
   report: to.optional(placementReportCodec),
+  forecast: to.optional(toleranceCodec),
 })
 
 export const rebalancePlanCodec = to.record<pb.RebalancePlan, model.RebalancePlan>({

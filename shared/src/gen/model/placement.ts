@@ -1,6 +1,7 @@
 // Made of keelson/v1/placement.proto by `make gen`.
 import { type NodeVerdict, type PlacementReport } from './placement_report.ts'
 import { type VirtualMachineDemand, type VolumeDemand } from './placement_demand.ts'
+import { type Tolerance } from './cluster.ts'
 
 /** What happens to a volume or VM. The higher, the worse. */
 export type ImpactKind = 'Restarts' | 'RedundancyReduced' | 'RedundancyLost' | 'Stops' | 'Unavailable' | 'DataLost'
@@ -215,6 +216,11 @@ export interface GuaranteeCheck {
   readonly unprotectedCount?: number
   /** Volumes that lose their only replica; absent for none. This does not affect `holds`. */
   readonly unreplicatedCount?: number
+  /**
+   * What the loss takes down besides `breaks`: VMs, volumes, snapshots, gateways and apps. Set only by
+   * VerifyGuarantees, for one domain of a cluster that the cluster status evaluates.
+   */
+  readonly forecast?: Tolerance
 }
 
 /** What one step would do. */
@@ -237,6 +243,11 @@ export interface WhatIfResult {
   readonly brokenGuarantees: readonly GuaranteeCheck[]
   /** For a placement step: the report for its last instance. */
   readonly report?: PlacementReport
+  /**
+   * For a failure in the first step: what it takes down although capacity and replicas suffice, such
+   * as VMs that nothing restarts, snapshots, gateways and apps.
+   */
+  readonly forecast?: Tolerance
 }
 
 /** A planned sequence of rebalance moves. */

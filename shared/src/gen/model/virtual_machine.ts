@@ -262,8 +262,8 @@ export interface FailoverVerdict {
   /** Whether it would, without an administrator. */
   readonly automatic: boolean
   /**
-   * If automatic, "Fencing" or "Quorum". Otherwise "NotMovable", "NotReplicated", "NoCapacity" or
-   * "NoFencing".
+   * If automatic, "Fencing" or "Quorum". Otherwise "NotMovable", "NotReplicated", "NoCapacity",
+   * "NoControlPlane" or "NoFencing".
    */
   readonly reason: string
   /** Human-readable explanation. */

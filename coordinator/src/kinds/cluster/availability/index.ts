@@ -4,4 +4,7 @@ export {
   type ControlPlaneMember,
   controlPlaneBlockers,
 } from '../node/control-plane.ts'
-export { failureTolerance, withFailover } from './tolerance.ts'
+export { forecastLoss } from './forecast.ts'
+export { checkWithForecast, firstResultWithForecast } from './placement-results.ts'
+export { failureTolerance } from './tolerance.ts'
+export { lossOf } from './volume-loss.ts'

@@ -6,12 +6,18 @@ import { replicasWithAllWrites } from '../../storage/replica/current-replicas.ts
 import { findReplica } from '../../storage/replica/status.ts'
 import { activeWriters } from '../../storage/replica/writers.ts'
 import { type TakeoverObstacle, whyNoSurvivor } from '../fencing/survivor.ts'
+import { type ControlPlane, outagesWithout } from '../node/control-plane.ts'
 
 /** Nodes that fail together. */
 export interface NodeLoss {
   readonly nodes: readonly string[]
   /** Whether a coordinator and its store would remain. */
   readonly keepsControlPlane: boolean
+}
+
+/** The loss of these nodes, with its effect on the control plane. */
+export function lossOf(plane: ControlPlane, nodes: readonly string[]): NodeLoss {
+  return { nodes, keepsControlPlane: outagesWithout(plane, nodes).length === 0 }
 }
 
 /** Why a volume would be unavailable. */

@@ -10,6 +10,8 @@ import { whyTiedToNode } from '../../vms/vm/pending-stop.ts'
 import { needsPlacement } from '../../vms/vm/phase.ts'
 import { placeExistingVm } from '../../vms/vm/place.ts'
 import { hasSelfFencing } from '../../vms/vm/quorum-failover.ts'
+import { lossOf, type NodeLoss } from '../availability/volume-loss.ts'
+import type { ControlPlane } from '../node/control-plane.ts'
 import { exceedsOfflineLimit } from './policy.ts'
 import { type TakeoverObstacle, whyNoSurvivor } from './survivor.ts'
 
@@ -24,21 +26,25 @@ const DISK_PROBLEMS: Readonly<Record<TakeoverObstacle, string>> = {
  * the scheduler, so it is too slow for lists. Tenants read the message, which therefore names no
  * BMC and no other workload.
  */
-export function failoverVerdict(state: StateView, vm: VirtualMachine): FailoverVerdict | undefined {
+export function failoverVerdict(
+  state: StateView,
+  vm: VirtualMachine,
+  plane: ControlPlane,
+): FailoverVerdict | undefined {
   const { node } = vm.status
   if (node === '') return undefined
-  return verdictOnLoss(state, vm, [node], () => fitsElsewhere(state, vm))
+  return verdictOnLoss(state, vm, lossOf(plane, [node]), () => fitsElsewhere(state, vm))
 }
 
 /**
- * Predicts whether the VM would restart automatically on another node if all `lostNodes`, which
- * include its own node, failed together. The verdict names the first obstacle, or else the
+ * Predicts whether the VM would restart automatically on another node after a loss that includes its
+ * own node. The verdict names the first obstacle, or else the
  * mechanism that makes the restart safe. `hasCapacity` tells whether another node can take the VM.
  */
 export function verdictOnLoss(
   state: StateView,
   vm: VirtualMachine,
-  lostNodes: readonly string[],
+  { keepsControlPlane, nodes: lostNodes }: NodeLoss,
   hasCapacity: () => boolean,
 ): FailoverVerdict {
   const { node } = vm.status
@@ -60,6 +66,11 @@ export function verdictOnLoss(
       'NoCapacity',
       'no other node has the capacity and satisfies its placement rules',
     )
+  }
+
+  // Missing fencing comes last, because an administrator can make up for it.
+  if (!keepsControlPlane) {
+    return noFailover('NoControlPlane', "the control plane fails with the VM's node")
   }
 
   // The VM may restart only once the old guest can no longer write. Either power fencing or the
@@ -130,7 +141,7 @@ function fitsElsewhere(state: StateView, vm: VirtualMachine): boolean {
  * Why the named node would not be powered off automatically if all `lostNodes` failed together.
  * Returns undefined if it would be, or is already confirmed to be off.
  */
-function whyNoFencing(
+export function whyNoFencing(
   state: StateView,
   name: string,
   lostNodes: readonly string[],

@@ -85,9 +85,9 @@ export function kubernetesVoters(state: StateView): readonly ControlPlaneMember[
  */
 export function kubernetesOutages(
   voters: readonly ControlPlaneMember[],
-  node: string,
+  ...nodes: readonly string[]
 ): readonly Outage[] {
-  return outagesWithout({ coordinators: [], voters }, [node]).map((outage) => ({
+  return outagesWithout({ coordinators: [], voters }, nodes).map((outage) => ({
     ...outage,
     problem: `Kubernetes' ${outage.problem}`,
   }))

@@ -10,9 +10,14 @@ import { gatewayFailure, isUplinkReady, uplinkFailure } from '../network/uplink.
  * Keeps the current node if possible, or else picks the one with the fewest gateways. Empty if no
  * online node is ready to forward to the external network.
  */
-export function chooseGatewayNode(state: StateView, network: string, before = ''): string {
+export function chooseGatewayNode(
+  state: StateView,
+  network: string,
+  before = '',
+  lost: readonly string[] = [],
+): string {
   const online = reachingNodes(state, network).filter(
-    (node) => isOnline(state, node) && !state.nodes.get(node)?.spec.witness,
+    (node) => isOnline(state, node) && !lost.includes(node) && !state.nodes.get(node)?.spec.witness,
   )
 
   // A move ends open connections, so the current node stays while its bridge is only being changed.

@@ -424,7 +424,19 @@ export interface FailureTolerance {
     | Tolerance
     | undefined;
   /** Whether the Kubernetes of `platform install` keeps its control plane; absent without it. */
-  kubernetes?: Tolerance | undefined;
+  kubernetes?:
+    | Tolerance
+    | undefined;
+  /** Whether every NAT gateway moves to another node; absent without gateways. */
+  gateways?:
+    | Tolerance
+    | undefined;
+  /** Whether every managed app keeps its data volume, and its pods can be replaced; absent without apps. */
+  apps?:
+    | Tolerance
+    | undefined;
+  /** Volumes whose replicas all depend on one switch, or on worn drives of one kind; absent for none. */
+  commonCauses?: Tolerance | undefined;
 }
 
 /** The failure tolerance of one part of the cluster. */
@@ -1800,7 +1812,15 @@ export const ClusterShutdown: MessageFns<ClusterShutdown> = {
 };
 
 function createBaseFailureTolerance(): FailureTolerance {
-  return { data: undefined, vms: undefined, controlPlane: undefined, kubernetes: undefined };
+  return {
+    data: undefined,
+    vms: undefined,
+    controlPlane: undefined,
+    kubernetes: undefined,
+    gateways: undefined,
+    apps: undefined,
+    commonCauses: undefined,
+  };
 }
 
 export const FailureTolerance: MessageFns<FailureTolerance> = {
@@ -1816,6 +1836,15 @@ export const FailureTolerance: MessageFns<FailureTolerance> = {
     }
     if (message.kubernetes !== undefined) {
       Tolerance.encode(message.kubernetes, writer.uint32(34).fork()).join();
+    }
+    if (message.gateways !== undefined) {
+      Tolerance.encode(message.gateways, writer.uint32(42).fork()).join();
+    }
+    if (message.apps !== undefined) {
+      Tolerance.encode(message.apps, writer.uint32(50).fork()).join();
+    }
+    if (message.commonCauses !== undefined) {
+      Tolerance.encode(message.commonCauses, writer.uint32(58).fork()).join();
     }
     return writer;
   },
@@ -1865,6 +1894,30 @@ export const FailureTolerance: MessageFns<FailureTolerance> = {
             message.kubernetes = Tolerance.decode(reader, reader.uint32());
             continue;
           }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.gateways = Tolerance.decode(reader, reader.uint32());
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.apps = Tolerance.decode(reader, reader.uint32());
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.commonCauses = Tolerance.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1887,6 +1940,13 @@ export const FailureTolerance: MessageFns<FailureTolerance> = {
         ? Tolerance.fromJSON(object.control_plane)
         : undefined,
       kubernetes: isSet(object.kubernetes) ? Tolerance.fromJSON(object.kubernetes) : undefined,
+      gateways: isSet(object.gateways) ? Tolerance.fromJSON(object.gateways) : undefined,
+      apps: isSet(object.apps) ? Tolerance.fromJSON(object.apps) : undefined,
+      commonCauses: isSet(object.commonCauses)
+        ? Tolerance.fromJSON(object.commonCauses)
+        : isSet(object.common_causes)
+        ? Tolerance.fromJSON(object.common_causes)
+        : undefined,
     };
   },
 
@@ -1904,6 +1964,15 @@ export const FailureTolerance: MessageFns<FailureTolerance> = {
     if (message.kubernetes !== undefined) {
       obj.kubernetes = Tolerance.toJSON(message.kubernetes);
     }
+    if (message.gateways !== undefined) {
+      obj.gateways = Tolerance.toJSON(message.gateways);
+    }
+    if (message.apps !== undefined) {
+      obj.apps = Tolerance.toJSON(message.apps);
+    }
+    if (message.commonCauses !== undefined) {
+      obj.commonCauses = Tolerance.toJSON(message.commonCauses);
+    }
     return obj;
   },
 
@@ -1919,6 +1988,13 @@ export const FailureTolerance: MessageFns<FailureTolerance> = {
       : undefined;
     message.kubernetes = (object.kubernetes !== undefined && object.kubernetes !== null)
       ? Tolerance.fromPartial(object.kubernetes)
+      : undefined;
+    message.gateways = (object.gateways !== undefined && object.gateways !== null)
+      ? Tolerance.fromPartial(object.gateways)
+      : undefined;
+    message.apps = (object.apps !== undefined && object.apps !== null) ? Tolerance.fromPartial(object.apps) : undefined;
+    message.commonCauses = (object.commonCauses !== undefined && object.commonCauses !== null)
+      ? Tolerance.fromPartial(object.commonCauses)
       : undefined;
     return message;
   },

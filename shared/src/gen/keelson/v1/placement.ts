@@ -19,6 +19,7 @@ import {
   type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
 import { Timestamp } from "../../google/protobuf/timestamp.ts";
+import { Tolerance } from "./cluster.ts";
 import { Deletions } from "./common.ts";
 import { VirtualMachineDemand, VolumeDemand } from "./placement_demand.ts";
 import { NodeVerdict, PlacementReport } from "./placement_report.ts";
@@ -823,7 +824,14 @@ export interface WhatIfResult {
   /** Guarantees that no longer hold once all moves are done. */
   brokenGuarantees: GuaranteeCheck[];
   /** For a placement step: the report for its last instance. */
-  report?: PlacementReport | undefined;
+  report?:
+    | PlacementReport
+    | undefined;
+  /**
+   * For a failure in the first step: what it takes down although capacity and replicas suffice, such
+   * as VMs that nothing restarts, snapshots, gateways and apps.
+   */
+  forecast?: Tolerance | undefined;
 }
 
 /** What happens to one volume or VM. */
@@ -903,7 +911,14 @@ export interface GuaranteeCheck {
     | number
     | undefined;
   /** Volumes that lose their only replica; absent for none. This does not affect `holds`. */
-  unreplicatedCount?: number | undefined;
+  unreplicatedCount?:
+    | number
+    | undefined;
+  /**
+   * What the loss takes down besides `breaks`: VMs, volumes, snapshots, gateways and apps. Set only by
+   * VerifyGuarantees, for one domain of a cluster that the cluster status evaluates.
+   */
+  forecast?: Tolerance | undefined;
 }
 
 /** What to prove. */
@@ -3427,6 +3442,7 @@ function createBaseWhatIfResult(): WhatIfResult {
     copiedBytes: 0n,
     brokenGuarantees: [],
     report: undefined,
+    forecast: undefined,
   };
 }
 
@@ -3461,6 +3477,9 @@ export const WhatIfResult: MessageFns<WhatIfResult> = {
     }
     if (message.report !== undefined) {
       PlacementReport.encode(message.report, writer.uint32(74).fork()).join();
+    }
+    if (message.forecast !== undefined) {
+      Tolerance.encode(message.forecast, writer.uint32(82).fork()).join();
     }
     return writer;
   },
@@ -3550,6 +3569,14 @@ export const WhatIfResult: MessageFns<WhatIfResult> = {
             message.report = PlacementReport.decode(reader, reader.uint32());
             continue;
           }
+          case 10: {
+            if (tag !== 82) {
+              break;
+            }
+
+            message.forecast = Tolerance.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3591,6 +3618,7 @@ export const WhatIfResult: MessageFns<WhatIfResult> = {
         ? object.broken_guarantees.map((e: any) => GuaranteeCheck.fromJSON(e))
         : [],
       report: isSet(object.report) ? PlacementReport.fromJSON(object.report) : undefined,
+      forecast: isSet(object.forecast) ? Tolerance.fromJSON(object.forecast) : undefined,
     };
   },
 
@@ -3623,6 +3651,9 @@ export const WhatIfResult: MessageFns<WhatIfResult> = {
     if (message.report !== undefined) {
       obj.report = PlacementReport.toJSON(message.report);
     }
+    if (message.forecast !== undefined) {
+      obj.forecast = Tolerance.toJSON(message.forecast);
+    }
     return obj;
   },
 
@@ -3643,6 +3674,9 @@ export const WhatIfResult: MessageFns<WhatIfResult> = {
     message.brokenGuarantees = object.brokenGuarantees?.map((e) => GuaranteeCheck.fromPartial(e)) || [];
     message.report = (object.report !== undefined && object.report !== null)
       ? PlacementReport.fromPartial(object.report)
+      : undefined;
+    message.forecast = (object.forecast !== undefined && object.forecast !== null)
+      ? Tolerance.fromPartial(object.forecast)
       : undefined;
     return message;
   },
@@ -4055,6 +4089,7 @@ function createBaseGuaranteeCheck(): GuaranteeCheck {
     manualFailoverCount: undefined,
     unprotectedCount: undefined,
     unreplicatedCount: undefined,
+    forecast: undefined,
   };
 }
 
@@ -4089,6 +4124,9 @@ export const GuaranteeCheck: MessageFns<GuaranteeCheck> = {
     }
     if (message.unreplicatedCount !== undefined) {
       writer.uint32(80).uint32(message.unreplicatedCount);
+    }
+    if (message.forecast !== undefined) {
+      Tolerance.encode(message.forecast, writer.uint32(90).fork()).join();
     }
     return writer;
   },
@@ -4186,6 +4224,14 @@ export const GuaranteeCheck: MessageFns<GuaranteeCheck> = {
             message.unreplicatedCount = reader.uint32();
             continue;
           }
+          case 11: {
+            if (tag !== 90) {
+              break;
+            }
+
+            message.forecast = Tolerance.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4228,6 +4274,7 @@ export const GuaranteeCheck: MessageFns<GuaranteeCheck> = {
         : isSet(object.unreplicated_count)
         ? globalThis.Number(object.unreplicated_count)
         : undefined,
+      forecast: isSet(object.forecast) ? Tolerance.fromJSON(object.forecast) : undefined,
     };
   },
 
@@ -4263,6 +4310,9 @@ export const GuaranteeCheck: MessageFns<GuaranteeCheck> = {
     if (message.unreplicatedCount !== undefined) {
       obj.unreplicatedCount = Math.round(message.unreplicatedCount);
     }
+    if (message.forecast !== undefined) {
+      obj.forecast = Tolerance.toJSON(message.forecast);
+    }
     return obj;
   },
 
@@ -4283,6 +4333,9 @@ export const GuaranteeCheck: MessageFns<GuaranteeCheck> = {
     message.manualFailoverCount = object.manualFailoverCount ?? undefined;
     message.unprotectedCount = object.unprotectedCount ?? undefined;
     message.unreplicatedCount = object.unreplicatedCount ?? undefined;
+    message.forecast = (object.forecast !== undefined && object.forecast !== null)
+      ? Tolerance.fromPartial(object.forecast)
+      : undefined;
     return message;
   },
 };

@@ -1081,8 +1081,8 @@ export interface FailoverVerdict {
   /** Whether it would, without an administrator. */
   automatic: boolean;
   /**
-   * If automatic, "Fencing" or "Quorum". Otherwise "NotMovable", "NotReplicated", "NoCapacity" or
-   * "NoFencing".
+   * If automatic, "Fencing" or "Quorum". Otherwise "NotMovable", "NotReplicated", "NoCapacity",
+   * "NoControlPlane" or "NoFencing".
    */
   reason: string;
   /** Human-readable explanation. */
