@@ -101,7 +101,11 @@ it.each([
   }
 
   const unplugged = await effectsOf('UpdateVirtualMachine', webWith(NICS.admin))
-  expect([unplugged[0], await exposed()]).toEqual(['floating-ip/www FloatingIpNotReady', []])
+  expect([...unplugged.slice(0, 2), await exposed()]).toEqual([
+    'vm/web VM "web" loses its interface eth0 in network "front"',
+    'floating-ip/www FloatingIpNotReady',
+    [],
+  ])
 
   await cluster.call('UpdateVirtualMachine', webWith(NICS.admin, { ...NICS.front, name: 'eth2' }))
   expect(await exposed()).toEqual(['front'])
@@ -141,4 +145,62 @@ it("a backup target's deletion names the schedule that it leaves without one", a
     'schedule/nightly ScheduleTargetMissing',
   ])
   expect(await reasons()).toContain('ScheduleTargetMissing')
+})
+
+it('a label or rule names what it opens of a closed VM, and nothing if it closes one', async () => {
+  const rule = (fromPort: number, cidrs: string[] = []) => ({
+    protocol: 'TRAFFIC_PROTOCOL_TCP',
+    fromPort,
+    cidrs,
+  })
+  const group = (name: string, machineSelector: string, ...rules: object[]) => ({
+    name,
+    spec: { machineSelector, rules },
+  })
+
+  expect(await effectsOf('CreateSecurityGroup', group('web', 'app=web', rule(443)))).toEqual([])
+  expect(await effectsOf('CreateSecurityGroup', group('ssh', 'ssh=on', rule(22)))).toEqual([])
+
+  expect(
+    await effectsOf('UpdateLabels', { kind: 'vm', name: 'web', setLabels: { ssh: 'on' } }),
+  ).toEqual(['vm/web VM "web" also accepts TCP 22 from any address'])
+
+  const wider = group('web', 'app=web', rule(443), rule(80, ['10.0.0.0/8']))
+  expect(await effectsOf('UpdateSecurityGroup', wider)).toEqual([
+    'vm/web VM "web" also accepts TCP 80 from 10.0.0.0/8',
+  ])
+})
+
+it('a rollback names the restart, the former size and the disk that it detaches', async () => {
+  const { call, run, wait } = cluster
+  const disk = (name: string) => ({ name, newVolume: { spec: { sizeBytes: 2 ** 20 } } })
+  await call('CreateVirtualMachine', vm('db', { disks: [disk('root')] }))
+  await wait(10)
+  await run('CreateVmSnapshot', { name: 'before', virtualMachine: 'db' })
+
+  await call('CreateVolume', { name: 'data', spec: { sizeBytes: 2 ** 20 } })
+  await wait(5)
+
+  const disks = [disk('root'), { name: 'data', volume: 'data' }]
+  const specPatch = { compute: { vcpus: 2 }, disks }
+  await call('UpdateVirtualMachine', { name: 'db', updateMask: 'compute.vcpus,disks', specPatch })
+  await wait(10)
+
+  expect(
+    await effectsOf('RollbackVirtualMachine', { name: 'db', snapshot: 'before', restart: true }),
+  ).toEqual([
+    'vm/db VM "db" restarts',
+    'vm/db VM "db" gets 1 vCPU and 128 MiB instead of 2 vCPU and 128 MiB',
+    'vm/db VM "db" loses its disk data',
+  ])
+})
+
+it('a suspension names the VMs that it stops', async () => {
+  await cluster.call('CreateTenant', { name: 'shop', spec: { quota: {} } })
+  await cluster.call('CreateVirtualMachine', vm('till'), 'shop')
+  await cluster.wait(10)
+
+  expect(await effectsOf('SuspendTenant', { name: 'shop', stopVms: true })).toEqual([
+    expect.stringMatching(/^vm\/\S*till VM "\S*till" stops$/),
+  ])
 })

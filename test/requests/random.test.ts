@@ -1,6 +1,7 @@
 /**
  * Random requests from the administrator and two tenants. No accepted request may break a node's
- * desired state or touch another tenant. STEPS sets the length of the run, SEED its first seed.
+ * desired state, touch another tenant or do what its dry run did not say.
+ * STEPS sets the length of the run, SEED its first seed.
  */
 import { deepStrictEqual, doesNotMatch } from 'node:assert'
 import { KeelsonError } from '@keelson/shared/errors'
@@ -11,6 +12,7 @@ import { checkInvariants } from '../../coordinator/src/state/index.ts'
 import { startCluster, type TestCluster } from './cluster.ts'
 import { createDraw, TENANTS } from './draw.ts'
 import { duplicateAddresses, duplicateDevices, foreignView, notCarriedOut } from './properties.ts'
+import { observe, predict, unannounced } from './random-effects.ts'
 import { RESOURCES, type Request, randomRequest } from './random-requests.ts'
 
 const NODE_NAME = /(?<!")\bn\d\b/
@@ -34,8 +36,12 @@ async function step(
   const { state } = cluster
   const before = tenant && foreignView(state, tenant)
   const { revision } = state
+  const observed = await observe(cluster)
+  const predicted = await predict(cluster, tenant, [method, fields])
+
+  let response: object
   try {
-    await cluster.submit(method, fields, tenant)
+    response = await cluster.submit(method, fields, tenant)
   } catch (error) {
     if (!(error instanceof KeelsonError) || error.code === 'INTERNAL') throw error
     if (tenant) doesNotMatch([error.message, ...error.details].join(), NODE_NAME)
@@ -62,6 +68,7 @@ async function step(
     duplicateAddresses(state),
     duplicateDevices(cluster),
     notCarriedOut(cluster),
+    unannounced(cluster, [method, fields], { findings, observed, predicted, response }),
   ]
 
   deepStrictEqual(problems.flat(), [])

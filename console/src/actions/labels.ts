@@ -1,8 +1,10 @@
 /** Edits the labels of any resource. */
+
 import type { ObjectMeta } from '@keelson/shared/model'
 import { callApi, updateLabels } from '@keelson/shared/web'
 import { cli, type Field, type Values } from '../forms/index.ts'
 import type { Action } from './action.ts'
+import { withEffects } from './consequences.ts'
 import { formatLabels, type Labels, parseLabels } from './label-changes.ts'
 import { sameResource } from './preconditions.ts'
 
@@ -56,7 +58,7 @@ export function labelsAction(
       ]
       if (effects.length === 0) return 'is unchanged'
 
-      await callApi(updateLabels, {
+      const response = await callApi(updateLabels, {
         kind,
         name: row.meta.name,
         setLabels,
@@ -65,7 +67,7 @@ export function labelsAction(
         ...sameResource(row.meta),
       })
 
-      return effects.join(', ')
+      return withEffects(effects.join(', '), response)
     },
   }
 }

@@ -1,4 +1,5 @@
 /** Defines the dialogs that snapshot, roll back and clone VMs. */
+
 import {
   localName,
   qualifiedName,
@@ -15,6 +16,7 @@ import {
 import { countWithNoun, formatDateTime } from '../format.ts'
 import { cli, linesOf, nameField, useClassOptions } from '../forms/index.ts'
 import type { Action, Managed } from './action.ts'
+import { withEffects } from './consequences.ts'
 import { formatLabels, withMembership } from './label-changes.ts'
 import { RemainingQuota } from './remaining-quota.tsx'
 import { deleteAction } from './resource.ts'
@@ -120,7 +122,7 @@ export const VM_SNAPSHOT_ACTIONS: readonly Action<VmSnapshot>[] = [
     commandOf: ({ meta, spec }, { restart }) =>
       cli('vm rollback', [spec.virtualMachine, meta.name], { restart: restart === 'yes' }),
     async run({ meta, spec, status }, { restart }, dryRun, { requestId = '' }) {
-      const { overwrittenVolumes } = await callApi(rollbackVirtualMachine, {
+      const { effects, overwrittenVolumes } = await callApi(rollbackVirtualMachine, {
         name: spec.virtualMachine,
         expectedUid: status.vmUid,
         snapshot: meta.name,
@@ -130,7 +132,8 @@ export const VM_SNAPSHOT_ACTIONS: readonly Action<VmSnapshot>[] = [
       })
 
       const volumes = overwrittenVolumes.length > 0 ? ` (${overwrittenVolumes.join(', ')})` : ''
-      return `${meta.name}: data that ${spec.virtualMachine} wrote after ${formatDateTime(meta.createdAt)} UTC is lost${volumes}`
+      const loss = `data that ${spec.virtualMachine} wrote after ${formatDateTime(meta.createdAt)} UTC is lost`
+      return withEffects(`${meta.name}: ${loss}${volumes}`, { effects })
     },
   },
   cloneAction(({ meta, spec }: VmSnapshot) => ({

@@ -1864,6 +1864,7 @@ export interface MoveVirtualMachineResponse {
   readonly placementReport?: model.PlacementReport
   readonly warnings: readonly string[]
   readonly deletions?: model.Deletions
+  readonly effects?: model.Effects
 }
 
 export interface DeleteVirtualMachineResponse {
@@ -1878,6 +1879,7 @@ export interface RollbackVirtualMachineResponse {
   readonly operation: string
   readonly detachedVolumes: readonly string[]
   readonly overwrittenVolumes: readonly string[]
+  readonly effects?: model.Effects
 }
 
 export interface CloneVirtualMachineResponse {
@@ -1907,17 +1909,20 @@ export interface ReinstallVirtualMachineResponse {
   readonly operation: string
   readonly deletedVolumes: readonly string[]
   readonly deletions?: model.Deletions
+  readonly effects?: model.Effects
 }
 
 export interface RescueVirtualMachineResponse {
   readonly virtualMachine?: model.VirtualMachine
   readonly operation: string
+  readonly effects?: model.Effects
 }
 
 export interface UnrescueVirtualMachineResponse {
   readonly virtualMachine?: model.VirtualMachine
   readonly operation: string
   readonly deletions?: model.Deletions
+  readonly effects?: model.Effects
 }
 
 export interface ResetVirtualMachinePasswordResponse {
@@ -2381,10 +2386,12 @@ export interface DeleteImageResponse {
 
 export interface CreateSecurityGroupResponse {
   readonly securityGroup?: model.SecurityGroup
+  readonly effects?: model.Effects
 }
 
 export interface UpdateSecurityGroupResponse {
   readonly securityGroup?: model.SecurityGroup
+  readonly effects?: model.Effects
 }
 
 export interface ListSecurityGroupsResponse {
@@ -2406,6 +2413,7 @@ export interface WatchSecurityGroupsResponse {
 
 export interface DeleteSecurityGroupResponse {
   readonly securityGroup?: model.SecurityGroup
+  readonly effects?: model.Effects
 }
 
 export interface CreateLoadBalancerResponse {
@@ -2646,6 +2654,7 @@ export interface SetPolicyResponse {
 export interface UpdateLabelsResponse {
   readonly labels: Readonly<Record<string, string>>
   readonly resourceVersion: number
+  readonly effects?: model.Effects
 }
 
 export interface GetResourceReadingsResponse {
@@ -2779,6 +2788,7 @@ export interface DeleteTenantResponse {
 export interface SuspendTenantResponse {
   readonly tenant?: model.Tenant
   readonly unaffectedVms: readonly string[]
+  readonly effects?: model.Effects
 }
 
 export interface ResumeTenantResponse {
@@ -4680,6 +4690,7 @@ const MoveVirtualMachineResponseShape: Shape = {
   placementReport: { maybe: () => PlacementReportShape },
   warnings: [''],
   deletions: { maybe: () => DeletionsShape },
+  effects: { maybe: () => EffectsShape },
 }
 
 const DeleteVirtualMachineResponseShape: Shape = {
@@ -4694,6 +4705,7 @@ const RollbackVirtualMachineResponseShape: Shape = {
   operation: '',
   detachedVolumes: [''],
   overwrittenVolumes: [''],
+  effects: { maybe: () => EffectsShape },
 }
 
 const CloneVirtualMachineResponseShape: Shape = {
@@ -4729,17 +4741,20 @@ const ReinstallVirtualMachineResponseShape: Shape = {
   operation: '',
   deletedVolumes: [''],
   deletions: { maybe: () => DeletionsShape },
+  effects: { maybe: () => EffectsShape },
 }
 
 const RescueVirtualMachineResponseShape: Shape = {
   virtualMachine: { maybe: () => VirtualMachineShape },
   operation: '',
+  effects: { maybe: () => EffectsShape },
 }
 
 const UnrescueVirtualMachineResponseShape: Shape = {
   virtualMachine: { maybe: () => VirtualMachineShape },
   operation: '',
   deletions: { maybe: () => DeletionsShape },
+  effects: { maybe: () => EffectsShape },
 }
 
 const ResetVirtualMachinePasswordResponseShape: Shape = {
@@ -5632,6 +5647,7 @@ const DeleteImageResponseShape: Shape = {
 
 const CreateSecurityGroupResponseShape: Shape = {
   securityGroup: { maybe: () => SecurityGroupShape },
+  effects: { maybe: () => EffectsShape },
 }
 
 const SecurityGroupShape: Shape = {
@@ -5660,6 +5676,7 @@ const SecurityGroupStatusShape: Shape = {
 
 const UpdateSecurityGroupResponseShape: Shape = {
   securityGroup: { maybe: () => SecurityGroupShape },
+  effects: { maybe: () => EffectsShape },
 }
 
 const ListSecurityGroupsResponseShape: Shape = {
@@ -5681,6 +5698,7 @@ const WatchSecurityGroupsResponseShape: Shape = {
 
 const DeleteSecurityGroupResponseShape: Shape = {
   securityGroup: { maybe: () => SecurityGroupShape },
+  effects: { maybe: () => EffectsShape },
 }
 
 const CreateLoadBalancerResponseShape: Shape = {
@@ -6285,6 +6303,7 @@ const SetPolicyResponseShape: Shape = {
 const UpdateLabelsResponseShape: Shape = {
   labels: { mapOf: '' },
   resourceVersion: 0,
+  effects: { maybe: () => EffectsShape },
 }
 
 const GetResourceReadingsResponseShape: Shape = {
@@ -6563,6 +6582,7 @@ const TenantDeletionPlanShape: Shape = {
 const SuspendTenantResponseShape: Shape = {
   tenant: { maybe: () => TenantShape },
   unaffectedVms: [''],
+  effects: { maybe: () => EffectsShape },
 }
 
 const ResumeTenantResponseShape: Shape = {

@@ -1,6 +1,8 @@
 /** Defines the dialogs that suspend and resume a tenant, or delete it with all it owns. */
+
 import type { Tenant } from '@keelson/shared/model'
 import { callApi, deleteTenant, resumeTenant, suspendTenant } from '@keelson/shared/web'
+import { withEffects } from '../../actions/consequences.ts'
 import type { Action } from '../../actions/index.ts'
 import { countWithNoun } from '../../format.ts'
 import { cli, flagValue } from '../../forms/index.ts'
@@ -36,8 +38,8 @@ export const LIFECYCLE_ACTIONS: readonly Action<Tenant>[] = [
       cli('tenant suspend', [meta.name], { reason, 'stop-vms': stop === 'yes' }),
     async run({ meta: { name, uid: expectedUid } }, { reason = '', stop }, dryRun) {
       const request = { name, expectedUid, reason, stopVms: stop === 'yes', dryRun }
-      const { unaffectedVms } = await callApi(suspendTenant, request)
-      const effect = 'has only read access, as do its descendants'
+      const { effects, unaffectedVms } = await callApi(suspendTenant, request)
+      const effect = withEffects('has only read access, as do its descendants', { effects })
       if (unaffectedVms.length === 0) return effect
       return `${effect}; VMs of third-party engines keep running: ${unaffectedVms.join(', ')}`
     },

@@ -12,6 +12,7 @@ import { floatingIpCheck } from '../networks/floating-ip/convergence.ts'
 import { networkCheck } from '../networks/network/convergence.ts'
 import { reservedIpsBehind } from '../networks/network/reserved-ips.ts'
 import { upstreamRoutes } from '../networks/network/upstream-routes.ts'
+import { affectedVms, effectsOnVm } from './vm-effects.ts'
 
 /** The state before a request, and after it. */
 type Change = readonly [before: StateView, after: StateView]
@@ -19,11 +20,12 @@ type Change = readonly [before: StateView, after: StateView]
 /** Keeps a response small. The findings of the cluster status count all resources. */
 const MAX_EFFECTS = 100
 
-/** Adds `effects` to the outcome, unless there are none. */
+/** Adds to the outcome's `effects`. A decision lists only what its operation will do later. */
 export function withEffects(state: StateView, decision: Decision): Decision {
   const { outcome, writes } = decision
   const relevant = writes.filter((write) => mayAffectOthers(state, write))
-  if (relevant.length === 0) return decision
+  const vms = affectedVms(state, writes)
+  if (relevant.length + vms.length === 0) return decision
 
   const after = createTrialState(state)
   after.apply(withFloatingIpsBound(state, decision, true).writes, state.revision + 1)
@@ -31,6 +33,8 @@ export function withEffects(state: StateView, decision: Decision): Decision {
   const change: Change = [state, after]
   const routers = inEither(change, (one) => relevant.flatMap((write) => routersOf(one, write)))
   const items = [
+    ...vms.flatMap((vm) => effectsOnVm(state, after, vm)),
+    ...(outcome.effects?.items ?? []),
     ...networkFindings(change, routers, relevant),
     ...scheduleFindings(change, relevant),
     ...routers.flatMap((router) => routeChanges(change, router)),

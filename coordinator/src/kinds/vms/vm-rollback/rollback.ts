@@ -20,6 +20,7 @@ import { refuseKubernetesOwned } from '../../common/kubernetes-owned.ts'
 import { findSnapshot, findVm, findVolume } from '../../common/lookup.ts'
 import { notPlaceable, refuseOccupied } from '../../common/refuse.ts'
 import { recordRequest, retriedRollback } from '../../common/request-id.ts'
+import { resizedCompute, unpluggedDevices } from '../../common/vm-changes.ts'
 import { isWithheld } from '../../common/vm-holds.ts'
 import {
   decideRollbackSnapshot,
@@ -107,7 +108,9 @@ export function decideRollbackVm(
 
   // These include volumes that have left the VM since, such as a boot disk that a reinstall kept.
   const overwrittenVolumes = snapshot.status.disks.map(({ volume }) => volume)
-  return draft.decision({ name, operation, volumes: detached, overwrittenVolumes })
+  const items = [...resizedCompute(vm, restored), ...unpluggedDevices(vm, restored)]
+  const effects = items.length > 0 && { effects: { items } }
+  return draft.decision({ name, operation, volumes: detached, overwrittenVolumes, ...effects })
 }
 
 /** Raises FAILED_PRECONDITION if the rollback would stop a guest without having been asked to. */

@@ -19,6 +19,7 @@ import {
   type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
 import { Struct } from "../../google/protobuf/struct.ts";
+import { Effects } from "./common.ts";
 import { ReadingSeries } from "./hardware_history.ts";
 import { PlacementReport } from "./placement_report.ts";
 
@@ -57,6 +58,8 @@ export interface UpdateLabelsResponse {
   labels: { [key: string]: string };
   /** Version of the resource after the change. */
   resourceVersion: bigint;
+  /** What else the request does; absent for nothing. */
+  effects?: Effects | undefined;
 }
 
 export interface UpdateLabelsResponse_LabelsEntry {
@@ -474,7 +477,7 @@ export const UpdateLabelsRequest_SetLabelsEntry: MessageFns<UpdateLabelsRequest_
 };
 
 function createBaseUpdateLabelsResponse(): UpdateLabelsResponse {
-  return { labels: {}, resourceVersion: 0n };
+  return { labels: {}, resourceVersion: 0n, effects: undefined };
 }
 
 export const UpdateLabelsResponse: MessageFns<UpdateLabelsResponse> = {
@@ -487,6 +490,9 @@ export const UpdateLabelsResponse: MessageFns<UpdateLabelsResponse> = {
         throw new globalThis.Error("value provided for field message.resourceVersion of type uint64 too large");
       }
       writer.uint32(16).uint64(message.resourceVersion);
+    }
+    if (message.effects !== undefined) {
+      Effects.encode(message.effects, writer.uint32(26).fork()).join();
     }
     return writer;
   },
@@ -523,6 +529,14 @@ export const UpdateLabelsResponse: MessageFns<UpdateLabelsResponse> = {
             message.resourceVersion = reader.uint64() as bigint;
             continue;
           }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.effects = Effects.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -556,6 +570,7 @@ export const UpdateLabelsResponse: MessageFns<UpdateLabelsResponse> = {
         : isSet(object.resource_version)
         ? BigInt(object.resource_version)
         : 0n,
+      effects: isSet(object.effects) ? Effects.fromJSON(object.effects) : undefined,
     };
   },
 
@@ -572,6 +587,9 @@ export const UpdateLabelsResponse: MessageFns<UpdateLabelsResponse> = {
     }
     if (message.resourceVersion !== 0n) {
       obj.resourceVersion = message.resourceVersion.toString();
+    }
+    if (message.effects !== undefined) {
+      obj.effects = Effects.toJSON(message.effects);
     }
     return obj;
   },
@@ -593,6 +611,9 @@ export const UpdateLabelsResponse: MessageFns<UpdateLabelsResponse> = {
     message.resourceVersion = (object.resourceVersion !== undefined && object.resourceVersion !== null)
       ? BigInt(object.resourceVersion)
       : 0n;
+    message.effects = (object.effects !== undefined && object.effects !== null)
+      ? Effects.fromPartial(object.effects)
+      : undefined;
     return message;
   },
 };

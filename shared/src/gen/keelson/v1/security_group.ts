@@ -21,7 +21,7 @@ import {
   type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
 import { FieldMask } from "../../google/protobuf/field_mask.ts";
-import { ObjectMeta, WatchType, watchTypeFromJSON, watchTypeToJSON } from "./common.ts";
+import { Effects, ObjectMeta, WatchType, watchTypeFromJSON, watchTypeToJSON } from "./common.ts";
 
 export const protobufPackage = "keelson.v1";
 
@@ -221,7 +221,11 @@ export interface CreateSecurityGroupRequest_LabelsEntry {
 /** The security group. */
 export interface CreateSecurityGroupResponse {
   /** The security group as created, or as it was if it existed with the same parameters. */
-  securityGroup: SecurityGroup | undefined;
+  securityGroup:
+    | SecurityGroup
+    | undefined;
+  /** What else the request does; absent for nothing. */
+  effects?: Effects | undefined;
 }
 
 /** A security group to change. */
@@ -255,7 +259,11 @@ export interface UpdateSecurityGroupRequest {
 /** The changed security group. */
 export interface UpdateSecurityGroupResponse {
   /** The security group after the change. */
-  securityGroup: SecurityGroup | undefined;
+  securityGroup:
+    | SecurityGroup
+    | undefined;
+  /** What else the request does; absent for nothing. */
+  effects?: Effects | undefined;
 }
 
 /** Filter and page of a listing. */
@@ -345,7 +353,11 @@ export interface DeleteSecurityGroupRequest {
 /** The deleted resource. */
 export interface DeleteSecurityGroupResponse {
   /** The security group, until all nodes have removed it. */
-  securityGroup: SecurityGroup | undefined;
+  securityGroup:
+    | SecurityGroup
+    | undefined;
+  /** What else the request does; absent for nothing. */
+  effects?: Effects | undefined;
 }
 
 function createBaseSecurityGroup(): SecurityGroup {
@@ -1033,13 +1045,16 @@ export const CreateSecurityGroupRequest_LabelsEntry: MessageFns<CreateSecurityGr
 };
 
 function createBaseCreateSecurityGroupResponse(): CreateSecurityGroupResponse {
-  return { securityGroup: undefined };
+  return { securityGroup: undefined, effects: undefined };
 }
 
 export const CreateSecurityGroupResponse: MessageFns<CreateSecurityGroupResponse> = {
   encode(message: CreateSecurityGroupResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.securityGroup !== undefined) {
       SecurityGroup.encode(message.securityGroup, writer.uint32(10).fork()).join();
+    }
+    if (message.effects !== undefined) {
+      Effects.encode(message.effects, writer.uint32(18).fork()).join();
     }
     return writer;
   },
@@ -1065,6 +1080,14 @@ export const CreateSecurityGroupResponse: MessageFns<CreateSecurityGroupResponse
             message.securityGroup = SecurityGroup.decode(reader, reader.uint32());
             continue;
           }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.effects = Effects.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1084,6 +1107,7 @@ export const CreateSecurityGroupResponse: MessageFns<CreateSecurityGroupResponse
         : isSet(object.security_group)
         ? SecurityGroup.fromJSON(object.security_group)
         : undefined,
+      effects: isSet(object.effects) ? Effects.fromJSON(object.effects) : undefined,
     };
   },
 
@@ -1091,6 +1115,9 @@ export const CreateSecurityGroupResponse: MessageFns<CreateSecurityGroupResponse
     const obj: any = {};
     if (message.securityGroup !== undefined) {
       obj.securityGroup = SecurityGroup.toJSON(message.securityGroup);
+    }
+    if (message.effects !== undefined) {
+      obj.effects = Effects.toJSON(message.effects);
     }
     return obj;
   },
@@ -1102,6 +1129,9 @@ export const CreateSecurityGroupResponse: MessageFns<CreateSecurityGroupResponse
     const message = createBaseCreateSecurityGroupResponse();
     message.securityGroup = (object.securityGroup !== undefined && object.securityGroup !== null)
       ? SecurityGroup.fromPartial(object.securityGroup)
+      : undefined;
+    message.effects = (object.effects !== undefined && object.effects !== null)
+      ? Effects.fromPartial(object.effects)
       : undefined;
     return message;
   },
@@ -1337,13 +1367,16 @@ export const UpdateSecurityGroupRequest: MessageFns<UpdateSecurityGroupRequest> 
 };
 
 function createBaseUpdateSecurityGroupResponse(): UpdateSecurityGroupResponse {
-  return { securityGroup: undefined };
+  return { securityGroup: undefined, effects: undefined };
 }
 
 export const UpdateSecurityGroupResponse: MessageFns<UpdateSecurityGroupResponse> = {
   encode(message: UpdateSecurityGroupResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.securityGroup !== undefined) {
       SecurityGroup.encode(message.securityGroup, writer.uint32(10).fork()).join();
+    }
+    if (message.effects !== undefined) {
+      Effects.encode(message.effects, writer.uint32(18).fork()).join();
     }
     return writer;
   },
@@ -1369,6 +1402,14 @@ export const UpdateSecurityGroupResponse: MessageFns<UpdateSecurityGroupResponse
             message.securityGroup = SecurityGroup.decode(reader, reader.uint32());
             continue;
           }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.effects = Effects.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1388,6 +1429,7 @@ export const UpdateSecurityGroupResponse: MessageFns<UpdateSecurityGroupResponse
         : isSet(object.security_group)
         ? SecurityGroup.fromJSON(object.security_group)
         : undefined,
+      effects: isSet(object.effects) ? Effects.fromJSON(object.effects) : undefined,
     };
   },
 
@@ -1395,6 +1437,9 @@ export const UpdateSecurityGroupResponse: MessageFns<UpdateSecurityGroupResponse
     const obj: any = {};
     if (message.securityGroup !== undefined) {
       obj.securityGroup = SecurityGroup.toJSON(message.securityGroup);
+    }
+    if (message.effects !== undefined) {
+      obj.effects = Effects.toJSON(message.effects);
     }
     return obj;
   },
@@ -1406,6 +1451,9 @@ export const UpdateSecurityGroupResponse: MessageFns<UpdateSecurityGroupResponse
     const message = createBaseUpdateSecurityGroupResponse();
     message.securityGroup = (object.securityGroup !== undefined && object.securityGroup !== null)
       ? SecurityGroup.fromPartial(object.securityGroup)
+      : undefined;
+    message.effects = (object.effects !== undefined && object.effects !== null)
+      ? Effects.fromPartial(object.effects)
       : undefined;
     return message;
   },
@@ -2268,13 +2316,16 @@ export const DeleteSecurityGroupRequest: MessageFns<DeleteSecurityGroupRequest> 
 };
 
 function createBaseDeleteSecurityGroupResponse(): DeleteSecurityGroupResponse {
-  return { securityGroup: undefined };
+  return { securityGroup: undefined, effects: undefined };
 }
 
 export const DeleteSecurityGroupResponse: MessageFns<DeleteSecurityGroupResponse> = {
   encode(message: DeleteSecurityGroupResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.securityGroup !== undefined) {
       SecurityGroup.encode(message.securityGroup, writer.uint32(10).fork()).join();
+    }
+    if (message.effects !== undefined) {
+      Effects.encode(message.effects, writer.uint32(18).fork()).join();
     }
     return writer;
   },
@@ -2300,6 +2351,14 @@ export const DeleteSecurityGroupResponse: MessageFns<DeleteSecurityGroupResponse
             message.securityGroup = SecurityGroup.decode(reader, reader.uint32());
             continue;
           }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.effects = Effects.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2319,6 +2378,7 @@ export const DeleteSecurityGroupResponse: MessageFns<DeleteSecurityGroupResponse
         : isSet(object.security_group)
         ? SecurityGroup.fromJSON(object.security_group)
         : undefined,
+      effects: isSet(object.effects) ? Effects.fromJSON(object.effects) : undefined,
     };
   },
 
@@ -2326,6 +2386,9 @@ export const DeleteSecurityGroupResponse: MessageFns<DeleteSecurityGroupResponse
     const obj: any = {};
     if (message.securityGroup !== undefined) {
       obj.securityGroup = SecurityGroup.toJSON(message.securityGroup);
+    }
+    if (message.effects !== undefined) {
+      obj.effects = Effects.toJSON(message.effects);
     }
     return obj;
   },
@@ -2337,6 +2400,9 @@ export const DeleteSecurityGroupResponse: MessageFns<DeleteSecurityGroupResponse
     const message = createBaseDeleteSecurityGroupResponse();
     message.securityGroup = (object.securityGroup !== undefined && object.securityGroup !== null)
       ? SecurityGroup.fromPartial(object.securityGroup)
+      : undefined;
+    message.effects = (object.effects !== undefined && object.effects !== null)
+      ? Effects.fromPartial(object.effects)
       : undefined;
     return message;
   },

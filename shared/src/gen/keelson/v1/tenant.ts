@@ -22,7 +22,15 @@ import {
 } from "@grpc/grpc-js";
 import { FieldMask } from "../../google/protobuf/field_mask.ts";
 import { Timestamp } from "../../google/protobuf/timestamp.ts";
-import { Condition, KubernetesObject, ObjectMeta, WatchType, watchTypeFromJSON, watchTypeToJSON } from "./common.ts";
+import {
+  Condition,
+  Effects,
+  KubernetesObject,
+  ObjectMeta,
+  WatchType,
+  watchTypeFromJSON,
+  watchTypeToJSON,
+} from "./common.ts";
 
 export const protobufPackage = "keelson.v1";
 
@@ -589,6 +597,8 @@ export interface SuspendTenantResponse {
     | undefined;
   /** With stop_vms: VMs that keep running, because their engine is neither libvirt nor KubeVirt. */
   unaffectedVms: string[];
+  /** What else the request does; absent for nothing. */
+  effects?: Effects | undefined;
 }
 
 /** Which tenant to resume. */
@@ -4431,7 +4441,7 @@ export const SuspendTenantRequest: MessageFns<SuspendTenantRequest> = {
 };
 
 function createBaseSuspendTenantResponse(): SuspendTenantResponse {
-  return { tenant: undefined, unaffectedVms: [] };
+  return { tenant: undefined, unaffectedVms: [], effects: undefined };
 }
 
 export const SuspendTenantResponse: MessageFns<SuspendTenantResponse> = {
@@ -4441,6 +4451,9 @@ export const SuspendTenantResponse: MessageFns<SuspendTenantResponse> = {
     }
     for (const v of message.unaffectedVms) {
       writer.uint32(18).string(v!);
+    }
+    if (message.effects !== undefined) {
+      Effects.encode(message.effects, writer.uint32(26).fork()).join();
     }
     return writer;
   },
@@ -4474,6 +4487,14 @@ export const SuspendTenantResponse: MessageFns<SuspendTenantResponse> = {
             message.unaffectedVms.push(reader.string());
             continue;
           }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.effects = Effects.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4494,6 +4515,7 @@ export const SuspendTenantResponse: MessageFns<SuspendTenantResponse> = {
         : globalThis.Array.isArray(object?.unaffected_vms)
         ? object.unaffected_vms.map((e: any) => globalThis.String(e))
         : [],
+      effects: isSet(object.effects) ? Effects.fromJSON(object.effects) : undefined,
     };
   },
 
@@ -4504,6 +4526,9 @@ export const SuspendTenantResponse: MessageFns<SuspendTenantResponse> = {
     }
     if (message.unaffectedVms?.length) {
       obj.unaffectedVms = message.unaffectedVms;
+    }
+    if (message.effects !== undefined) {
+      obj.effects = Effects.toJSON(message.effects);
     }
     return obj;
   },
@@ -4517,6 +4542,9 @@ export const SuspendTenantResponse: MessageFns<SuspendTenantResponse> = {
       ? Tenant.fromPartial(object.tenant)
       : undefined;
     message.unaffectedVms = object.unaffectedVms?.map((e) => e) || [];
+    message.effects = (object.effects !== undefined && object.effects !== null)
+      ? Effects.fromPartial(object.effects)
+      : undefined;
     return message;
   },
 };

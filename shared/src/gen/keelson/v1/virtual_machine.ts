@@ -1274,7 +1274,11 @@ export interface MoveVirtualMachineResponse {
   /** The snapshots that cannot follow the VM's local disks. */
   warnings: string[];
   /** What the request deletes; absent if nothing. */
-  deletions?: Deletions | undefined;
+  deletions?:
+    | Deletions
+    | undefined;
+  /** What else the request does; absent for nothing. */
+  effects?: Effects | undefined;
 }
 
 /** Which VM to delete. */
@@ -1463,6 +1467,8 @@ export interface RollbackVirtualMachineResponse {
   detachedVolumes: string[];
   /** Volumes that the snapshot or backup overwrites, also those that have been detached since. */
   overwrittenVolumes: string[];
+  /** What else the request does; absent for nothing. */
+  effects?: Effects | undefined;
 }
 
 /** A VM or VM snapshot to clone. */
@@ -1550,7 +1556,11 @@ export interface ReinstallVirtualMachineResponse {
   /** The old volume, unless it is kept. Empty for a retry. */
   deletedVolumes: string[];
   /** What the request deletes; absent if nothing. */
-  deletions?: Deletions | undefined;
+  deletions?:
+    | Deletions
+    | undefined;
+  /** What else the request does; absent for nothing. */
+  effects?: Effects | undefined;
 }
 
 /** A VM to boot from a rescue image. */
@@ -1587,6 +1597,8 @@ export interface RescueVirtualMachineResponse {
     | undefined;
   /** Name of the operation to watch; empty if there is nothing to do, or after a dry run. */
   operation: string;
+  /** What else the request does; absent for nothing. */
+  effects?: Effects | undefined;
 }
 
 /** A VM to boot from its own disks again. */
@@ -1612,7 +1624,11 @@ export interface UnrescueVirtualMachineResponse {
   /** Name of the operation to watch; empty if there is nothing to do, or after a dry run. */
   operation: string;
   /** What the request deletes; absent if nothing. */
-  deletions?: Deletions | undefined;
+  deletions?:
+    | Deletions
+    | undefined;
+  /** What else the request does; absent for nothing. */
+  effects?: Effects | undefined;
 }
 
 /** A new password for an account in a guest. */
@@ -7920,7 +7936,14 @@ export const MoveVirtualMachineRequest: MessageFns<MoveVirtualMachineRequest> = 
 };
 
 function createBaseMoveVirtualMachineResponse(): MoveVirtualMachineResponse {
-  return { virtualMachine: undefined, operation: "", placementReport: undefined, warnings: [], deletions: undefined };
+  return {
+    virtualMachine: undefined,
+    operation: "",
+    placementReport: undefined,
+    warnings: [],
+    deletions: undefined,
+    effects: undefined,
+  };
 }
 
 export const MoveVirtualMachineResponse: MessageFns<MoveVirtualMachineResponse> = {
@@ -7939,6 +7962,9 @@ export const MoveVirtualMachineResponse: MessageFns<MoveVirtualMachineResponse> 
     }
     if (message.deletions !== undefined) {
       Deletions.encode(message.deletions, writer.uint32(42).fork()).join();
+    }
+    if (message.effects !== undefined) {
+      Effects.encode(message.effects, writer.uint32(50).fork()).join();
     }
     return writer;
   },
@@ -7996,6 +8022,14 @@ export const MoveVirtualMachineResponse: MessageFns<MoveVirtualMachineResponse> 
             message.deletions = Deletions.decode(reader, reader.uint32());
             continue;
           }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.effects = Effects.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -8023,6 +8057,7 @@ export const MoveVirtualMachineResponse: MessageFns<MoveVirtualMachineResponse> 
         : undefined,
       warnings: globalThis.Array.isArray(object?.warnings) ? object.warnings.map((e: any) => globalThis.String(e)) : [],
       deletions: isSet(object.deletions) ? Deletions.fromJSON(object.deletions) : undefined,
+      effects: isSet(object.effects) ? Effects.fromJSON(object.effects) : undefined,
     };
   },
 
@@ -8043,6 +8078,9 @@ export const MoveVirtualMachineResponse: MessageFns<MoveVirtualMachineResponse> 
     if (message.deletions !== undefined) {
       obj.deletions = Deletions.toJSON(message.deletions);
     }
+    if (message.effects !== undefined) {
+      obj.effects = Effects.toJSON(message.effects);
+    }
     return obj;
   },
 
@@ -8061,6 +8099,9 @@ export const MoveVirtualMachineResponse: MessageFns<MoveVirtualMachineResponse> 
     message.warnings = object.warnings?.map((e) => e) || [];
     message.deletions = (object.deletions !== undefined && object.deletions !== null)
       ? Deletions.fromPartial(object.deletions)
+      : undefined;
+    message.effects = (object.effects !== undefined && object.effects !== null)
+      ? Effects.fromPartial(object.effects)
       : undefined;
     return message;
   },
@@ -9771,7 +9812,7 @@ export const RollbackVirtualMachineRequest: MessageFns<RollbackVirtualMachineReq
 };
 
 function createBaseRollbackVirtualMachineResponse(): RollbackVirtualMachineResponse {
-  return { virtualMachine: undefined, operation: "", detachedVolumes: [], overwrittenVolumes: [] };
+  return { virtualMachine: undefined, operation: "", detachedVolumes: [], overwrittenVolumes: [], effects: undefined };
 }
 
 export const RollbackVirtualMachineResponse: MessageFns<RollbackVirtualMachineResponse> = {
@@ -9787,6 +9828,9 @@ export const RollbackVirtualMachineResponse: MessageFns<RollbackVirtualMachineRe
     }
     for (const v of message.overwrittenVolumes) {
       writer.uint32(34).string(v!);
+    }
+    if (message.effects !== undefined) {
+      Effects.encode(message.effects, writer.uint32(42).fork()).join();
     }
     return writer;
   },
@@ -9836,6 +9880,14 @@ export const RollbackVirtualMachineResponse: MessageFns<RollbackVirtualMachineRe
             message.overwrittenVolumes.push(reader.string());
             continue;
           }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.effects = Effects.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -9866,6 +9918,7 @@ export const RollbackVirtualMachineResponse: MessageFns<RollbackVirtualMachineRe
         : globalThis.Array.isArray(object?.overwritten_volumes)
         ? object.overwritten_volumes.map((e: any) => globalThis.String(e))
         : [],
+      effects: isSet(object.effects) ? Effects.fromJSON(object.effects) : undefined,
     };
   },
 
@@ -9883,6 +9936,9 @@ export const RollbackVirtualMachineResponse: MessageFns<RollbackVirtualMachineRe
     if (message.overwrittenVolumes?.length) {
       obj.overwrittenVolumes = message.overwrittenVolumes;
     }
+    if (message.effects !== undefined) {
+      obj.effects = Effects.toJSON(message.effects);
+    }
     return obj;
   },
 
@@ -9899,6 +9955,9 @@ export const RollbackVirtualMachineResponse: MessageFns<RollbackVirtualMachineRe
     message.operation = object.operation ?? "";
     message.detachedVolumes = object.detachedVolumes?.map((e) => e) || [];
     message.overwrittenVolumes = object.overwrittenVolumes?.map((e) => e) || [];
+    message.effects = (object.effects !== undefined && object.effects !== null)
+      ? Effects.fromPartial(object.effects)
+      : undefined;
     return message;
   },
 };
@@ -10609,7 +10668,7 @@ export const ReinstallVirtualMachineRequest: MessageFns<ReinstallVirtualMachineR
 };
 
 function createBaseReinstallVirtualMachineResponse(): ReinstallVirtualMachineResponse {
-  return { virtualMachine: undefined, operation: "", deletedVolumes: [], deletions: undefined };
+  return { virtualMachine: undefined, operation: "", deletedVolumes: [], deletions: undefined, effects: undefined };
 }
 
 export const ReinstallVirtualMachineResponse: MessageFns<ReinstallVirtualMachineResponse> = {
@@ -10625,6 +10684,9 @@ export const ReinstallVirtualMachineResponse: MessageFns<ReinstallVirtualMachine
     }
     if (message.deletions !== undefined) {
       Deletions.encode(message.deletions, writer.uint32(34).fork()).join();
+    }
+    if (message.effects !== undefined) {
+      Effects.encode(message.effects, writer.uint32(42).fork()).join();
     }
     return writer;
   },
@@ -10674,6 +10736,14 @@ export const ReinstallVirtualMachineResponse: MessageFns<ReinstallVirtualMachine
             message.deletions = Deletions.decode(reader, reader.uint32());
             continue;
           }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.effects = Effects.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -10700,6 +10770,7 @@ export const ReinstallVirtualMachineResponse: MessageFns<ReinstallVirtualMachine
         ? object.deleted_volumes.map((e: any) => globalThis.String(e))
         : [],
       deletions: isSet(object.deletions) ? Deletions.fromJSON(object.deletions) : undefined,
+      effects: isSet(object.effects) ? Effects.fromJSON(object.effects) : undefined,
     };
   },
 
@@ -10716,6 +10787,9 @@ export const ReinstallVirtualMachineResponse: MessageFns<ReinstallVirtualMachine
     }
     if (message.deletions !== undefined) {
       obj.deletions = Deletions.toJSON(message.deletions);
+    }
+    if (message.effects !== undefined) {
+      obj.effects = Effects.toJSON(message.effects);
     }
     return obj;
   },
@@ -10734,6 +10808,9 @@ export const ReinstallVirtualMachineResponse: MessageFns<ReinstallVirtualMachine
     message.deletedVolumes = object.deletedVolumes?.map((e) => e) || [];
     message.deletions = (object.deletions !== undefined && object.deletions !== null)
       ? Deletions.fromPartial(object.deletions)
+      : undefined;
+    message.effects = (object.effects !== undefined && object.effects !== null)
+      ? Effects.fromPartial(object.effects)
       : undefined;
     return message;
   },
@@ -10954,7 +11031,7 @@ export const RescueVirtualMachineRequest: MessageFns<RescueVirtualMachineRequest
 };
 
 function createBaseRescueVirtualMachineResponse(): RescueVirtualMachineResponse {
-  return { virtualMachine: undefined, operation: "" };
+  return { virtualMachine: undefined, operation: "", effects: undefined };
 }
 
 export const RescueVirtualMachineResponse: MessageFns<RescueVirtualMachineResponse> = {
@@ -10964,6 +11041,9 @@ export const RescueVirtualMachineResponse: MessageFns<RescueVirtualMachineRespon
     }
     if (message.operation !== "") {
       writer.uint32(18).string(message.operation);
+    }
+    if (message.effects !== undefined) {
+      Effects.encode(message.effects, writer.uint32(26).fork()).join();
     }
     return writer;
   },
@@ -10997,6 +11077,14 @@ export const RescueVirtualMachineResponse: MessageFns<RescueVirtualMachineRespon
             message.operation = reader.string();
             continue;
           }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.effects = Effects.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -11017,6 +11105,7 @@ export const RescueVirtualMachineResponse: MessageFns<RescueVirtualMachineRespon
         ? VirtualMachine.fromJSON(object.virtual_machine)
         : undefined,
       operation: isSet(object.operation) ? globalThis.String(object.operation) : "",
+      effects: isSet(object.effects) ? Effects.fromJSON(object.effects) : undefined,
     };
   },
 
@@ -11027,6 +11116,9 @@ export const RescueVirtualMachineResponse: MessageFns<RescueVirtualMachineRespon
     }
     if (message.operation !== "") {
       obj.operation = message.operation;
+    }
+    if (message.effects !== undefined) {
+      obj.effects = Effects.toJSON(message.effects);
     }
     return obj;
   },
@@ -11040,6 +11132,9 @@ export const RescueVirtualMachineResponse: MessageFns<RescueVirtualMachineRespon
       ? VirtualMachine.fromPartial(object.virtualMachine)
       : undefined;
     message.operation = object.operation ?? "";
+    message.effects = (object.effects !== undefined && object.effects !== null)
+      ? Effects.fromPartial(object.effects)
+      : undefined;
     return message;
   },
 };
@@ -11176,7 +11271,7 @@ export const UnrescueVirtualMachineRequest: MessageFns<UnrescueVirtualMachineReq
 };
 
 function createBaseUnrescueVirtualMachineResponse(): UnrescueVirtualMachineResponse {
-  return { virtualMachine: undefined, operation: "", deletions: undefined };
+  return { virtualMachine: undefined, operation: "", deletions: undefined, effects: undefined };
 }
 
 export const UnrescueVirtualMachineResponse: MessageFns<UnrescueVirtualMachineResponse> = {
@@ -11189,6 +11284,9 @@ export const UnrescueVirtualMachineResponse: MessageFns<UnrescueVirtualMachineRe
     }
     if (message.deletions !== undefined) {
       Deletions.encode(message.deletions, writer.uint32(26).fork()).join();
+    }
+    if (message.effects !== undefined) {
+      Effects.encode(message.effects, writer.uint32(34).fork()).join();
     }
     return writer;
   },
@@ -11230,6 +11328,14 @@ export const UnrescueVirtualMachineResponse: MessageFns<UnrescueVirtualMachineRe
             message.deletions = Deletions.decode(reader, reader.uint32());
             continue;
           }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.effects = Effects.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -11251,6 +11357,7 @@ export const UnrescueVirtualMachineResponse: MessageFns<UnrescueVirtualMachineRe
         : undefined,
       operation: isSet(object.operation) ? globalThis.String(object.operation) : "",
       deletions: isSet(object.deletions) ? Deletions.fromJSON(object.deletions) : undefined,
+      effects: isSet(object.effects) ? Effects.fromJSON(object.effects) : undefined,
     };
   },
 
@@ -11264,6 +11371,9 @@ export const UnrescueVirtualMachineResponse: MessageFns<UnrescueVirtualMachineRe
     }
     if (message.deletions !== undefined) {
       obj.deletions = Deletions.toJSON(message.deletions);
+    }
+    if (message.effects !== undefined) {
+      obj.effects = Effects.toJSON(message.effects);
     }
     return obj;
   },
@@ -11281,6 +11391,9 @@ export const UnrescueVirtualMachineResponse: MessageFns<UnrescueVirtualMachineRe
     message.operation = object.operation ?? "";
     message.deletions = (object.deletions !== undefined && object.deletions !== null)
       ? Deletions.fromPartial(object.deletions)
+      : undefined;
+    message.effects = (object.effects !== undefined && object.effects !== null)
+      ? Effects.fromPartial(object.effects)
       : undefined;
     return message;
   },
