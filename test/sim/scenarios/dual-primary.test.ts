@@ -142,3 +142,38 @@ it('grants no sole copy to a frozen source of DRBD 8.4 that is to discard its ch
     await run('LoseNode', { node: source, acceptDataLoss: false })
     await expectRepaired(scenario)
   }))
+
+it.each([8, 9] as const)(
+  'runs a VM that stopped during a migration on a target that has missed writes: DRBD %i',
+  (drbd) =>
+    runScenario({ drbd }, async (scenario) => {
+      const { createVm, faults, guestsOf, isWriting, run, state, until, wait } = scenario
+      await postponeHealing(scenario)
+
+      const source = await createVm('web', 2)
+      const status = () => statusOf(scenario, 'web-root')
+      const toNode = status().replicas.find(({ node }) => node !== source)!.node
+      const setRunPolicy = (runPolicy: 'Always' | 'Halted') =>
+        run('UpdateVirtualMachine', {
+          name: 'web',
+          setLabels: {},
+          removeLabels: [],
+          expectedResourceVersion: 0,
+          runPolicy,
+        })
+
+      await run('MoveVirtualMachine', { name: 'web', toNode })
+      await until(() => kernelOf(scenario, toNode)?.role === 'Primary', 1)
+      faults.isolate(toNode)
+      await wait(5_000)
+      await setRunPolicy('Halted')
+      await until(() => status().soleCopies && guestsOf('web').length === 0, 1)
+      await setRunPolicy('Always')
+      await wait(1_000)
+      expect(state().virtualMachines.get('web')!.status.node).toBe(toNode)
+
+      faults.repair()
+      await until(() => isWriting('web'))
+      await expectRepaired(scenario)
+    }),
+)

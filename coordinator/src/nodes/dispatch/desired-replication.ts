@@ -64,6 +64,7 @@ export function desiredReplication(
   const forced = attachments.find((one) => one.node === replica.node && one.overridesQuorum)
   const writer = volume.status.writers?.find(({ node }) => node === replica.node)
   const hasSecondPrimary = writer && (shared !== undefined || activeWriters(volume).length > 1)
+  const mustStepDown = writer?.isUnconfirmed === true && discardingNode === replica.node
   const copies = requiredCopies(state, volume, replica.node)
   return {
     address: own.address,
@@ -80,7 +81,7 @@ export function desiredReplication(
     onNoQuorum: policy.onNoQuorum ?? 'SuspendIO',
     options: { ...policy.options, ...throttleOptions(resyncLimitOf(state, volume, replica.node)) },
     ...(firstSync && { firstSync }),
-    primary: !parked && writer?.stage === 'Attached',
+    primary: !parked && writer?.stage === 'Attached' && !mustStepDown,
     ...(shared !== undefined && { twoPrimariesUntil: shared }),
     ...(hasSecondPrimary && { hasSecondPrimary }),
     syncPaused: isCopyHeld(volume, replica),

@@ -144,7 +144,8 @@ function isRefusedByEnough(state: StateView, volume: Volume, node: string): bool
 
 /**
  * Two primaries of DRBD 8.4 that have lost each other cannot reconnect, and a frozen one cannot be
- * demoted. The detached or replaced one is therefore told to fail its pending I/O.
+ * demoted. Nor can a primary resync. One that is detached or replaced, or that may lack the writes
+ * of a sole copy, is therefore told to fail its pending I/O.
  */
 export function separateFrozenPrimaries(state: StateView, volume: Volume): Volume {
   const { discardingNode, soleCopies = [], writers = [] } = volume.status
@@ -160,14 +161,15 @@ export function separateFrozenPrimaries(state: StateView, volume: Volume): Volum
     ({ node, remote }) => !remote && ['UpToDate', 'Consistent'].includes(diskOf(node) ?? ''),
   )
 
-  const frozen = writers.find(({ node, stage }) => {
+  const frozen = writers.find(({ isUnconfirmed, node, stage }) => {
     // Without a grant, it has completed no write that the other one lacks.
-    if (stage === 'Waiting' || stage === 'Attached' || findSoleCopy(volume, node)) return false
+    if (stage === 'Waiting' || findSoleCopy(volume, node)) return false
 
     const { suspended } = findReplica(volume, node)?.replication ?? {}
     if (diskOf(node) !== 'UpToDate' || !suspended?.includes('fencing')) return false
 
     const other = activeWriters(volume).find((writer) => writer.node !== node)
+    if (stage === 'Attached') return isUnconfirmed && hasSoleCopy && !other
     return hasSoleCopy || (other !== undefined && diskOf(other.node) === 'UpToDate')
   })
 
