@@ -228,6 +228,37 @@ it('the simulated DRBD still replicates a write that was interrupted by a resync
   expect(blocks).toEqual(['x', 'x', 'x'])
 })
 
+it('keeps the marks that a resync target gets for writes which its source misses', async () => {
+  const cluster = await useVolume(3, 0)
+  const { configs, hosts, network } = cluster
+  setPrimary(cluster, undefined)
+  change(configs, 2, { syncPaused: true })
+  await pass(cluster, 1)
+
+  // A new connection begins an empty resync from n2 to n3, which stays paused.
+  network.setLink('n2', 'n3', false)
+  network.setLink('n1', 'n2', false)
+  await pass(cluster, 1)
+  network.setLink('n2', 'n3', true)
+  await pass(cluster, 1)
+
+  setPrimary(cluster, 0)
+  await pass(cluster, 2)
+  await Promise.all([hosts[0]!.kernel.write('v', 4096, 'x'), pass(cluster, 1)])
+
+  change(configs, 2, { syncPaused: false })
+  await pass(cluster, 2)
+  await Promise.all([hosts[0]!.kernel.write('v', 8192, 'y'), pass(cluster, 1)])
+
+  setPrimary(cluster, undefined)
+  await pass(cluster, 2)
+  network.setLink('n1', 'n2', true)
+  await pass(cluster, 3)
+
+  const blocks = hosts.map((host, index) => host.contentOf(configs[index]!.disk!).get(4096))
+  expect(blocks).toEqual(['x', 'x', 'x'])
+})
+
 it('begins a new data generation when a write in flight completes without its lost peer', async () => {
   const cluster = await useVolume(2, 0, false)
   const { clock, hosts, network } = cluster

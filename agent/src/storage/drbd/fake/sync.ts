@@ -328,8 +328,15 @@ function finishSync(group: ReplicaGroup, link: Link): void {
 
   const from = attachedMetadataOf(source)!
   const to = attachedMetadataOf(target)!
+
+  // DRBD clears only the marks of blocks that it has copied. The target may have newer ones, for
+  // writes of a primary that the source does not reach.
+  const copied = dirtyBlocksFor(from, nodeOf(target))
+  const marks = dirtyBlocksFor(to, nodeOf(source)).blocks
+  const blocks = copied.wholeBytes > 0 ? new Set<number>() : marks.difference(copied.blocks)
   from.dirt.delete(nodeOf(target))
-  to.dirt.delete(nodeOf(source))
+  to.dirt.set(nodeOf(source), { wholeBytes: 0, blocks })
+
   target.discard.delete(nodeOf(source))
   link.sync = undefined
 
