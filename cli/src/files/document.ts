@@ -18,6 +18,10 @@ export async function readDocument(
 // Its own search for repeated keys takes minutes for a file that is within the limit.
 const OPTIONS = { prettyErrors: false, uniqueKeys: false, merge: true } as const
 
+const MAX_REPEATED_VALUES = 1_000_000
+/** The library searches all earlier aliases for each one, so their number is limited too. */
+const ALIAS_COST = 100
+
 /** The value of a YAML or JSON text; a usage error says in which line of `shown` it is neither. */
 export async function parseText(
   text: string,
@@ -55,11 +59,48 @@ function contentOf(
     throw usageError(`${place}: ${problem.message}`, ...invisible(text, problem.pos[0]))
   }
 
+  requireBoundedAliases(document, yaml, shown)
+
   try {
-    return document.toJS({ maxAliasCount: 100 })
+    return document.toJS({ maxAliasCount: -1 })
   } catch (error) {
     throw usageError(`${shown}: ${(error as Error).message}`)
   }
+}
+
+/** Aliases of aliases multiply, so a few lines can stand for more values than memory holds. */
+function requireBoundedAliases(
+  document: Document.Parsed,
+  { isAlias, isCollection, isNode, isPair }: typeof import('yaml'),
+  shown: string,
+): void {
+  const sizeByAnchor = new Map<string, number>()
+  let repeatedCount = 0
+
+  function sizeOf(node: unknown): number {
+    if (isPair(node)) return sizeOf(node.key) + sizeOf(node.value)
+
+    if (isAlias(node)) {
+      const size = sizeByAnchor.get(node.source) ?? 1
+      repeatedCount += size + ALIAS_COST
+      if (repeatedCount <= MAX_REPEATED_VALUES) return size
+
+      throw usageError(
+        `${shown}: its aliases repeat too much, or refer to a value that contains them`,
+      )
+    }
+
+    // An alias inside its own anchor would never end.
+    const anchor = isNode(node) ? node.anchor : undefined
+    if (anchor) sizeByAnchor.set(anchor, Number.POSITIVE_INFINITY)
+
+    const items: readonly unknown[] = isCollection(node) ? node.items : []
+    const size = items.reduce((sum: number, item) => sum + sizeOf(item), 1)
+    if (anchor) sizeByAnchor.set(anchor, size)
+    return size
+  }
+
+  sizeOf(document.contents)
 }
 
 /** Keys are text in every file, so 1.10 and 0421 must not become 1.1 and 421. */

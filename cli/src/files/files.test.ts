@@ -69,3 +69,25 @@ describe('reading an input file', () => {
     await expect(readDocument('nowhere.yaml')).rejects.toThrow('it does not exist')
   })
 })
+
+describe('YAML aliases', () => {
+  it('can repeat one value thousands of times', async () => {
+    const text = `spec: &spec { size: 1GiB }\nall: [${Array(3_000).fill('*spec').join(', ')}]`
+    expect(await readDocument(await save(text))).toMatchObject({
+      all: Array(3_000).fill({ size: '1GiB' }),
+    })
+  })
+
+  const doubling = (first: string, next: (alias: string) => string) =>
+    Array.from({ length: 40 }, (_, n) => `k${n}: &a${n} ${n ? next(`*a${n - 1}`) : first}`).join(
+      '\n',
+    )
+
+  it.each([
+    ['lists that double', doubling('[x]', (alias) => `[${alias}, ${alias}]`)],
+    ['merges that double', doubling('{ x: 1 }', (alias) => `{ <<: [${alias}, ${alias}] }`)],
+    ['a value that contains itself', 'a: &a [*a]'],
+  ])('are refused for %s', async (_, text) => {
+    await expect(readDocument(await save(text))).rejects.toThrow('its aliases repeat too much')
+  })
+})
