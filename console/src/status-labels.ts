@@ -109,7 +109,10 @@ export function stopCount(check: GuaranteeCheck): number {
 export function lossState(checks: readonly GuaranteeCheck[]): StatusLabel {
   const stops = Math.max(0, ...checks.map(stopCount))
   if (stops > 0) return ['bad', `stops ${stops}`]
-  if (checks.some(({ forecast }) => forecast?.outcome === 'Manual'))
+
+  if (checks.some(({ forecast }) => forecast?.outcome === 'Manual')) {
     return ['warn', 'needs manual fencing']
+  }
+
   return ['ok', checks[0]?.manualFailoverCount === undefined ? 'enough capacity' : 'VMs fail over']
 }

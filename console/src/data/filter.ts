@@ -1,6 +1,7 @@
 /**
- * Translates a list's search text into API filters: name fragments, terms such as "is:short" or
- * "node:sim-b-08", and CLI conditions such as "spec.sizeBytes>=1TiB". A leading "-" negates a term.
+ * Translates the text of a list's filter or of the search into API filters: a name fragment, an
+ * address, labels, terms such as "is:short", and CLI conditions such as "spec.sizeBytes>=1TiB". A
+ * leading "-" negates a term.
  */
 
 /** A word after "is:". */
@@ -15,15 +16,23 @@ export interface FilterGrammar {
   readonly is: Readonly<Record<string, StateFilter>>
   /** Words that take a value, with the field that has it. */
   readonly fields: Readonly<Record<string, string>>
+  /** The fields that a bare IP or MAC address is looked up in. */
+  readonly addresses?: { readonly ip?: string; readonly mac?: string }
 }
 
 /** What the coordinator is asked. */
 export interface Filter {
   readonly nameFilter: string
   readonly where: readonly string[]
+  /** For labels that only have to be present. */
+  readonly labelSelector?: string
   /** The parse error. If set, nothing is listed, because the user may act on all listed rows. */
   readonly problem?: string
 }
+
+const FIELD = /^(meta|spec|status)\./
+const IP = /^\d{1,3}(\.\d{1,3}){3}$|^[\da-f]*(:[\da-f]*){2,}$/i
+const MAC = /^[\da-f]{2}(:[\da-f]{2}){5}$/i
 
 const partsOf = (text: string) => text.split(/\s+/).filter((part) => part !== '')
 
@@ -31,20 +40,23 @@ const partsOf = (text: string) => text.split(/\s+/).filter((part) => part !== ''
 export function parseFilter(text: string, grammar: FilterGrammar): Filter {
   const where: string[] = []
   const names: string[] = []
+  const labelKeys: string[] = []
+  const refusal = (problem: string): Filter => ({ nameFilter: '', where: [], problem })
+
   for (const part of partsOf(text)) {
-    if (/^label:.+=/.test(part)) {
-      where.push(part.replace('label:', 'meta.labels.'))
+    const addressKind = addressKindOf(part)
+    if (addressKind) {
+      const field = grammar.addresses?.[addressKind]
+      if (!field) return refusal('This list cannot be filtered by such an address.')
+
+      where.push(equalsCondition(field, part.toLowerCase()))
     } else if (/[=<>]/.test(part)) {
-      where.push(part)
+      where.push(FIELD.test(part) ? part : `meta.labels.${part.replace(/^label:/, '')}`)
+    } else if (/^label:./.test(part)) {
+      labelKeys.push(part.slice('label:'.length))
     } else if (part.includes(':')) {
       const condition = conditionOf(part, grammar)
-      if (condition === undefined) {
-        return {
-          nameFilter: '',
-          where: [],
-          problem: `Unknown filter ${part}. ${suggestFilterTerms(grammar)}`,
-        }
-      }
+      if (!condition) return refusal(`Unknown filter ${part}. ${suggestFilterTerms(grammar)}`)
 
       where.push(condition)
     } else {
@@ -53,11 +65,18 @@ export function parseFilter(text: string, grammar: FilterGrammar): Filter {
   }
 
   const [nameFilter = '', ...more] = names
-  if (more.length > 0) {
-    return { nameFilter, where, problem: 'The filter accepts only one name substring.' }
-  }
+  if (more.length > 0) return refusal('The filter accepts only one name substring.')
+  return { nameFilter, where, ...(labelKeys.length > 0 && { labelSelector: labelKeys.join(',') }) }
+}
 
-  return { nameFilter, where }
+/** Whether the text has a bare address. */
+export function hasAddress(text: string): boolean {
+  return partsOf(text).some(addressKindOf)
+}
+
+function addressKindOf(part: string): 'ip' | 'mac' | undefined {
+  if (MAC.test(part)) return 'mac'
+  return IP.test(part) ? 'ip' : undefined
 }
 
 function conditionOf(part: string, { fields, is }: FilterGrammar): string | undefined {
@@ -110,7 +129,7 @@ export function toggleFilterTerm(text: string, word: string): string {
 /** The command that lists the same, safe to paste into a shell. */
 export function filterToCliCommand(
   noun: string,
-  { nameFilter, where }: Filter,
+  { labelSelector, nameFilter, where }: Filter,
   orderBy: string,
 ): string {
   const quoted = (text: string) =>
@@ -119,6 +138,7 @@ export function filterToCliCommand(
   return [
     `keelson ${noun} list`,
     nameFilter && `--match=${quoted(nameFilter)}`,
+    labelSelector && `--selector=${quoted(labelSelector)}`,
     ...where.map((condition) => `--where ${quoted(condition)}`),
     orderBy && `--sort-by=${quoted(orderBy)}`,
   ]

@@ -6,6 +6,7 @@ import { type QueryDependencies, type QueryResult, useQuery } from './queries.ts
 /** What every List request takes. */
 export interface PagedListRequest {
   readonly nameFilter?: string
+  readonly labelSelector?: string
   readonly where?: readonly string[]
   readonly orderBy?: string
   readonly skip?: number

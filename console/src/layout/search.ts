@@ -2,19 +2,27 @@
 import type { ObjectMeta } from '@keelson/shared/model'
 import {
   listFloatingIps,
+  listImages,
   listLoadBalancers,
   listNetworks,
   listNodes,
   listRouters,
+  listSshKeys,
   listTenants,
   listVirtualMachines,
   listVolumes,
   type Method,
 } from '@keelson/shared/web'
-import { equalsCondition, type PagedListRequest, useIdentity, useQuery } from '../data/index.ts'
+import {
+  hasAddress,
+  type PagedListRequest,
+  type PagedListResponse,
+  parseFilter,
+  useIdentity,
+  useQuery,
+} from '../data/index.ts'
 import { PAGES } from '../pages/index.ts'
 import { routeHref } from '../route.ts'
-import { parseSearch, type SearchTerms } from './search-terms.ts'
 
 export interface SearchResult {
   readonly text: string
@@ -24,7 +32,7 @@ export interface SearchResult {
 
 interface Row {
   readonly meta: ObjectMeta
-  readonly status: object
+  readonly status?: object
 }
 
 interface Source<Listed> {
@@ -34,41 +42,44 @@ interface Source<Listed> {
   /** All conditions of a request must match, so each of these fields needs its own. */
   readonly addressFields?: readonly string[]
   readonly request?: PagedListRequest
+  /** The page that lists them, if `page` shows only one. */
+  readonly listPage?: string
 }
 
-type UseResults = (terms: SearchTerms) => readonly SearchResult[]
+type UseResults = (text: string) => readonly SearchResult[]
 
 /** Results of each kind. */
 const PAGE_SIZE = 8
 
 /** One hook for searches without an address, and one for each address field. */
-function searching<Listed>(
+function searching<Listed extends PagedListResponse>(
   method: Method<PagedListRequest, Listed>,
-  { addressFields = [], noun, page, request, rowsOf }: Source<Listed>,
+  { addressFields = [], noun, page, listPage = page, request, rowsOf }: Source<Listed>,
 ): UseResults[] {
-  return [undefined, ...addressFields].map(
-    (field) =>
-      function useResults({ address, labelSelector, name, tenant }) {
-        const where = [
-          ...(field ? [equalsCondition(field, address)] : []),
-          ...(tenant ? [equalsCondition('meta.tenant', tenant)] : []),
-        ]
+  return [undefined, ...addressFields].map((field) => {
+    const addresses = field && { [field.endsWith('macAddress') ? 'mac' : 'ip']: field }
+    const grammar = { is: {}, fields: { tenant: 'meta.tenant' }, ...(addresses && { addresses }) }
 
-        // A denied request would add an entry to the audit log with each key press.
-        const isAllowed = useIdentity().value?.methods.includes(method.path.split('/').at(-1)!)
-        const isAsked =
-          isAllowed && (field ? address : !address && (name || tenant || labelSelector))
+    return function useResults(text) {
+      const { problem, ...filter } = parseFilter(text, grammar)
 
-        const query = { ...request, nameFilter: name, labelSelector, where, pageSize: PAGE_SIZE }
-        const listed = useQuery(method, isAsked ? query : undefined).value
+      // A denied request would add an entry to the audit log with each key press.
+      const isAllowed = useIdentity().value?.methods.includes(method.path.split('/').at(-1)!)
+      const isAsked = isAllowed && text.trim() !== '' && !problem && (!field || hasAddress(text))
 
-        return (listed ? rowsOf(listed) : []).map(({ meta, status }) => ({
-          text: meta.name,
-          hint: [noun, meta.tenant, 'phase' in status && status.phase].filter(Boolean).join(' · '),
-          href: routeHref(page, meta.name),
-        }))
-      },
-  )
+      const query = { ...request, ...filter, pageSize: PAGE_SIZE, countTotal: true }
+      const listed = useQuery(method, isAsked ? query : undefined).value
+      const found = (listed ? rowsOf(listed) : []).map(({ meta, status = {} }) => ({
+        text: meta.name,
+        hint: [noun, meta.tenant, 'phase' in status && status.phase].filter(Boolean).join(' · '),
+        href: routeHref(page, meta.name),
+      }))
+
+      const moreCount = (listed?.totalSize ?? 0) - found.length
+      const href = `${routeHref(listPage)}?${new URLSearchParams({ q: text })}`
+      return moreCount > 0 ? [...found, { text: `${moreCount} more`, hint: noun, href }] : found
+    }
+  })
 }
 
 const SOURCES: readonly UseResults[] = [
@@ -85,6 +96,7 @@ const SOURCES: readonly UseResults[] = [
   ...searching(listNodes, {
     noun: 'node',
     page: 'hosts',
+    listPage: 'nodes',
     rowsOf: ({ nodes }) => nodes,
     addressFields: ['status.address'],
   }),
@@ -94,6 +106,12 @@ const SOURCES: readonly UseResults[] = [
     page: 'volumes',
     rowsOf: ({ volumes }) => volumes,
     request: { hideInternal: true },
+  }),
+  ...searching(listImages, { noun: 'image', page: 'images', rowsOf: ({ images }) => images }),
+  ...searching(listSshKeys, {
+    noun: 'SSH key',
+    page: 'ssh-keys',
+    rowsOf: ({ sshKeys }) => sshKeys,
   }),
   ...searching(listNetworks, {
     noun: 'network',
@@ -132,7 +150,6 @@ export function useSearch(text: string): readonly SearchResult[] {
     }))
 
   // The list of hooks is constant, so they run in the same order on every render.
-  const terms = parseSearch(text)
-  const results = [...pages, ...SOURCES.flatMap((resultsOf) => resultsOf(terms))]
+  const results = [...pages, ...SOURCES.flatMap((resultsOf) => resultsOf(text))]
   return [...new Map(results.map((result) => [result.href, result])).values()]
 }

@@ -38,7 +38,7 @@ export const LoadBalancers = resourcePage({
     ['Selector', ({ spec }) => spec.machineSelector || 'all VMs'],
     TENANT_PROPERTY,
   ],
-  filters: { tenant: 'meta.tenant', router: 'spec.router' },
+  filters: { tenant: 'meta.tenant', router: 'spec.router', ip: 'status.address' },
   create: CREATE_LOAD_BALANCER,
   actions: LOAD_BALANCER_ACTIONS,
   sections: Backends,

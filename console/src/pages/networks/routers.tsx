@@ -29,7 +29,7 @@ export const Routers = resourcePage({
     ['Gateway node', ({ status }) => status.exitNode || '–'],
     TENANT_PROPERTY,
   ],
-  filters: { tenant: 'meta.tenant', network: 'spec.networks' },
+  filters: { tenant: 'meta.tenant', network: 'spec.networks', ip: 'status.exitAddress' },
   create: CREATE_ROUTER,
   actions: ROUTER_ACTIONS,
   sections: Connections,

@@ -47,6 +47,7 @@ export function ResourceListPage<Row extends Managed, Listed extends PagedListRe
   const question: PagedListRequest = {
     ...scope,
     nameFilter: filter.nameFilter,
+    ...(filter.labelSelector && { labelSelector: filter.labelSelector }),
     where: [...always, ...filter.where],
     orderBy,
   }
@@ -60,7 +61,7 @@ export function ResourceListPage<Row extends Managed, Listed extends PagedListRe
     [columns, hasRoom, kind],
   )
 
-  const isAll = filter.nameFilter === '' && filter.where.length === 0
+  const isAll = filter.nameFilter === '' && filter.where.length === 0 && !filter.labelSelector
 
   const pick = (row: Row) => {
     if (!picked.delete(row.meta.name)) picked.set(row.meta.name, row)

@@ -72,7 +72,7 @@ export function resourcePage<Row extends Managed, Listed extends PagedListRespon
     ...resource,
     columns,
     orderBy,
-    grammar: { is: {}, fields: filters },
+    grammar: { is: {}, fields: filters, ...(filters.ip && { addresses: { ip: filters.ip } }) },
     placeholder: ['Filter: name', ...Object.keys(filters).map((term) => `${term}:…`)].join(', '),
     narrowCount: 4,
     useNotes: () => undefined,

@@ -37,6 +37,7 @@ export const VMS: ListDefinition<VirtualMachine, ListVirtualMachinesResponse, un
       ip: 'status.interfaces.ipAddresses',
       network: 'status.interfaces.network',
     },
+    addresses: { ip: 'status.interfaces.ipAddresses', mac: 'status.interfaces.macAddress' },
   },
   placeholder: 'Filter: name, is:running, tenant:shop, node:n1, label:env=prod',
   orderBy: '-status.phase',
