@@ -209,7 +209,7 @@ const CHANGES_BY_VERSION: Readonly<Record<number, SchemaChange>> = {
       additive(NEW_IN_SCHEMA_27, []).downgrade(value, kind)
 
       // Earlier coordinators space a plan's copies out by the bytes that it has started.
-      if (kind === 'rebalance') return { owed: { bytes: 0, at: 0 }, ...value }
+      if (kind === 'rebalance') return { owed: { bytes: 0, at: 0 }, ...(value as object) }
       return kind === 'volume' ? withQuorumHistory(value) : value
     },
   },

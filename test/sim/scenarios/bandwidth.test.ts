@@ -20,7 +20,6 @@ it.each([
         node,
         setLabels: {},
         removeLabels: [],
-        expectedResourceVersion: 0,
         schedulable,
       })
 

@@ -65,7 +65,7 @@ export function decideSetStartTurns(
     const found = state.virtualMachines.get(name)
     if (found?.meta.uid !== uid) continue
 
-    const { startTurn: _, ...vm } = found
+    const { startTurn: _, ...vm }: VmRecord = found
     draft.put('virtualMachine', name, { ...vm, ...(turn && { startTurn: turn }) })
 
     if (turn?.stage === 'TimedOut' && vm.spec.startOrder) {
@@ -129,6 +129,7 @@ function nextTurn(
   }
 
   if (turn?.stage === 'TimedOut') return turn
+
   if (turn?.stage === 'Starting') {
     return now - turn.since < startTimeoutSecondsOf(startOrder) * 1_000
       ? turn
