@@ -60,7 +60,7 @@ export interface TestCluster extends AsyncDisposable {
   settle(): Promise<void>
   wait(seconds: number): Promise<void>
   /** As `cluster status` shows them. */
-  findings(): Promise<readonly Pick<Finding, 'reason' | 'summary' | 'effect' | 'command'>[]>
+  findings(): Promise<readonly Finding[]>
   records(): Promise<Records>
   /** Replaces the coordinator with one on these records. No agent is connected to it. */
   restart(records: Records): Promise<void>

@@ -153,6 +153,7 @@ it('a label or rule names what it opens of a closed VM, and nothing if it closes
     fromPort,
     cidrs,
   })
+
   const group = (name: string, machineSelector: string, ...rules: object[]) => ({
     name,
     spec: { machineSelector, rules },

@@ -1,5 +1,12 @@
 /** What has to hold after every accepted request, beside what the agents validate. */
-import { checkName, isWithin, type ObjectMeta } from '@keelson/shared/model'
+import {
+  checkName,
+  type Finding,
+  isWithin,
+  localName,
+  type ObjectMeta,
+  SPEC_REFERENCES,
+} from '@keelson/shared/model'
 import { backendVms } from '../../coordinator/src/kinds/index.ts'
 import { isImageCopy } from '../../coordinator/src/kinds/storage/image-copy/index.ts'
 import {
@@ -147,4 +154,46 @@ export function duplicateDevices({ agents }: TestCluster): readonly string[] {
     const names = present.map(({ volume }) => checkName('volume', volume))
     return names.filter((name, index) => names.indexOf(name) !== index)
   })
+}
+
+/** These say where data came from, and stay true when that source is gone. */
+const ORIGINS =
+  /^(Backup\.|(Image|Snapshot)\.volume$|VmSnapshot\.|.*\.(sourceSnapshot|image)$|.*newVolume\.)/
+
+/** A VM can join a bridge of its node, which has no record. */
+const NODE_BRIDGE = 'br-ex'
+
+/** References to resources that do not exist, from resources that no finding names. */
+export function danglingReferences(state: StateView, findings: readonly Finding[]): string[] {
+  const reported = findings.flatMap(({ subjects }) => subjects)
+
+  return Object.entries(SPEC_REFERENCES).flatMap(([message, fields]) =>
+    [...state.table(RESOURCES[message]!.kind).entries()].flatMap(([id, record]) => {
+      const { meta, spec } = record as { readonly meta: ObjectMeta; readonly spec: object }
+      const isReported = reported.some((subject) => subject.endsWith(`/${localName(id)}`))
+      if (isReported || meta.deletionRequestedAt !== undefined) return []
+
+      return Object.entries(fields)
+        .filter(([path]) => !ORIGINS.test(`${message}.${path}`))
+        .flatMap(([path, target]) =>
+          valuesAt(spec, path.split('.'))
+            .filter(
+              (name) => name !== NODE_BRIDGE && !state.table(RESOURCES[target]!.kind).has(name),
+            )
+            .map((name) => `${message} ${id}: ${path} names the missing ${name}`),
+        )
+    }),
+  )
+}
+
+/** The texts at a path of the API. The model keeps a disk's oneof in the field `source`. */
+function valuesAt(value: unknown, [key, ...rest]: readonly string[]): string[] {
+  if (Array.isArray(value)) {
+    return value.flatMap((item) => valuesAt(item, key ? [key, ...rest] : []))
+  }
+
+  if (key === undefined) return typeof value === 'string' && value !== '' ? [value] : []
+
+  const object = value as { [key: string]: unknown; source?: Record<string, unknown> } | undefined
+  return object ? valuesAt(object[key] ?? object.source?.[key], rest) : []
 }

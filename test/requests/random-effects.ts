@@ -16,7 +16,7 @@ interface Consequences {
 const STOPPING = ['DeleteVirtualMachine', 'PowerVirtualMachine', 'UpdateVirtualMachine']
 
 /** Findings that the request which causes them does not name. */
-const UNNAMED_FINDINGS = ['QuotaNearlyUsed', 'RecordInvalid']
+const UNNAMED_FINDINGS = ['AllowedClassMissing', 'QuotaNearlyUsed', 'RecordInvalid']
 
 /** The running guests with their devices, by UID, and the reasons of the findings. */
 export async function observe(cluster: TestCluster) {
@@ -102,6 +102,7 @@ export function unannounced(
     ...run.observed.reasons,
     ...items.map(({ finding }) => finding),
   ])
+
   const findings = run.findings.filter(({ reason }) => !named.has(reason))
   return [...problems, ...findings.map(({ reason }) => `the finding ${reason} is new`)]
 }

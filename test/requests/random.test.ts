@@ -11,7 +11,13 @@ import { KINDS, VALIDATED_KINDS, whyInvalid } from '../../coordinator/src/kinds/
 import { checkInvariants } from '../../coordinator/src/state/index.ts'
 import { startCluster, type TestCluster } from './cluster.ts'
 import { createDraw, TENANTS } from './draw.ts'
-import { duplicateAddresses, duplicateDevices, foreignView, notCarriedOut } from './properties.ts'
+import {
+  danglingReferences,
+  duplicateAddresses,
+  duplicateDevices,
+  foreignView,
+  notCarriedOut,
+} from './properties.ts'
 import { observe, predict, unannounced } from './random-effects.ts'
 import { RESOURCES, type Request, randomRequest } from './random-requests.ts'
 
@@ -68,6 +74,7 @@ async function step(
     duplicateAddresses(state),
     duplicateDevices(cluster),
     notCarriedOut(cluster),
+    danglingReferences(state, findings),
     unannounced(cluster, [method, fields], { findings, observed, predicted, response }),
   ]
 

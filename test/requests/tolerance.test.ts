@@ -242,6 +242,7 @@ it('names a volume whose replicas share their only switch, or worn drives of one
         model: 'X',
         firmware: version,
       }
+
       const id = [...state.nodeIndex.poolsOn(node)][0]!
       const { meta, spec, status } = state.pools.get(id)!
       const pool = {
@@ -249,6 +250,7 @@ it('names a volume whose replicas share their only switch, or worn drives of one
         spec: { ...spec, disks: ['/dev/sda'] },
         status: { ...status, wearPercent: wear },
       }
+
       return [
         { kind: 'inventory', id: `${node}/nics`, value: { name: 'nics', facts: { links } } },
         {

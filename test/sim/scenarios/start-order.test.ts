@@ -14,6 +14,7 @@ async function createTiers(scenario: Scenario, first: Partial<VirtualMachineStar
   for (const [index, name] of ['db', 'app', 'web'].entries()) {
     const toNode = `n${index + 1}`
     if ((await createVm(name, 3)) !== toNode) await run('MoveVirtualMachine', { name, toNode })
+
     await until(() => guestsOf(name).join() === toNode)
 
     const startOrder = {

@@ -22,6 +22,7 @@ export const FORECAST_MIX: Mix = {
 
     const earlier = pick(world.rng, [undefined, faults.powerOff, faults.isolate])
     if (run.destroyedNode === undefined) earlier?.(anyNode(run))
+
     await sleep(world.clock, SETTLE_MS)
 
     await checkForecast(run)
@@ -74,6 +75,7 @@ async function workingSubjects(run: Run): Promise<string[]> {
 /** Leaves a working attachment alone, and otherwise tries each node as a client would. */
 async function attachAnywhere({ admin, world }: Run, volume: string): Promise<boolean> {
   const online = world.hosts.filter((host) => host.isConnected())
+
   const takesWrites = (): boolean => {
     const record = world.state()!.volumes.get(volume)
     return online.some((host) => record && findDevice(host, storageNameOf(record))?.acceptsWrites())

@@ -159,7 +159,8 @@ export function createLayerConnections(clock: Clock): LayerConnections {
 function notConnectedError(): KeelsonError {
   return new KeelsonError('FAILED_PRECONDITION', 'no Kubernetes layer is connected', {
     details: [
-      'apps and bundles live in Kubernetes: docs/tutorial/first-kubernetes-volume.md says how to connect one',
+      'apps and bundles live in Kubernetes; to install it on these servers: keelson platform install',
+      'for a Kubernetes of your own, docs/tutorial/first-kubernetes-volume.md says how to connect one',
       'if one is running, it has neither --in-cluster nor --kubeconfig',
     ],
   })

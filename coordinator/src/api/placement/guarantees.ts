@@ -50,6 +50,7 @@ export function guaranteeHandlers(
       const checks = plane
         ? answer.map((one) => checkWithForecast(pipeline.state, plane, one))
         : answer
+
       const response = {
         allHold: checks.every(({ holds }) => holds),
         checks: checks.map((check) =>

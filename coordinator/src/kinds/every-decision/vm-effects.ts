@@ -104,6 +104,7 @@ function describeRule({
   const ports = toPort > fromPort ? ` ${fromPort}-${toPort}` : ` ${fromPort}`
   const traffic =
     protocol === 'Any' ? 'any traffic' : protocol.toUpperCase() + (fromPort > 0 ? ports : '')
+
   const peers = [...cidrs, ...groups.map((name) => `group "${name}"`)]
 
   return (peers.length > 0 ? peers : ['any address']).map(

@@ -34,8 +34,11 @@ export function explainFindings(
     return causes.length > 0 ? causes.flatMap(rootsOf) : [link]
   }
 
+  /** A node that fails while its VMs are still leaving was not meant to go down yet. */
   function isInMaintenance({ found }: Link): boolean {
-    return now < (state.nodes.get(subjectName(found))?.status.maintenanceUntil ?? now)
+    const node = subjectName(found)
+    const isEvacuating = state.runningOperation('NodeDrain', `node/${node}`) !== undefined
+    return !isEvacuating && now < (state.nodes.get(node)?.status.maintenanceUntil ?? now)
   }
 
   function explain(group: FindingGroup): ExplainedGroup {

@@ -28,6 +28,7 @@ import { soleCopyFindings } from './sole-copies.ts'
 import { poolFindings, storageFindings } from './storage.ts'
 import { syncFinding } from './sync.ts'
 import { tenantFindings } from './tenants.ts'
+import { expiringTokens } from './tokens.ts'
 
 const SHOWN = 10
 
@@ -77,6 +78,7 @@ export function findingsOf(state: StateView, around: ControlPlaneStatus): readon
     ...appFindings(around.troubledApps, around.now),
     layerFindings(around.layerFailures, around.now),
     ...tenantFindings(state),
+    expiringTokens(state, around.now),
     ...oldAgentFindings(state),
     drbdVersionFinding(state),
     sharedImageFinding(state),

@@ -1,4 +1,4 @@
-/** Reports tenants that have nearly used up a quota or exceed it, and those that nobody created. */
+/** Reports tenants that have nearly used up a quota or exceed it, and others with a mistake. */
 
 import {
   describeImplicitTenant,
@@ -19,7 +19,25 @@ interface Usage {
 }
 
 export function tenantFindings(state: StateView): readonly FindingGroup[] {
-  return [...quotaFindings(state), implicitTenantFinding(state)]
+  return [...quotaFindings(state), implicitTenantFinding(state), missingClassFinding(state)]
+}
+
+/** A class that is created under such a name would be open to the tenant at once. */
+function missingClassFinding(state: StateView): FindingGroup {
+  return {
+    reason: 'AllowedClassMissing',
+    urgency: 'Soon',
+    one: 'Tenant {} is allowed a storage class that does not exist',
+    many: '{} tenants are allowed storage classes that do not exist',
+    command: 'keelson tenant show {}',
+    commandOfMany: 'keelson tenant list',
+    cases: [...state.table('tenant').values()].flatMap(({ meta, spec }) => {
+      const missing = spec.allowedStorageClasses.filter((name) => !state.classes.has(name))
+      return missing.length > 0
+        ? { subject: `tenant/${meta.name}`, message: missing.join(', ') }
+        : []
+    }),
+  }
 }
 
 function implicitTenantFinding(state: StateView): FindingGroup {

@@ -134,13 +134,16 @@ function savedVmOf({ backup, notes, tenant }: RestoreContext): SavedVm | undefin
 }
 
 function newId(
-  { command, draft, tenant }: RestoreContext,
+  { backup, command, draft, tenant }: RestoreContext,
   kind: 'volume' | 'virtualMachine',
   original: string,
 ): string {
   const noun = kind === 'volume' ? 'volume' : 'VM'
   const id = idFor(draft.state, kind, tenant, checkName(noun, localName(command.name || original)))
-  const inPlace = kind === 'volume' ? '' : ', or overwrite its disks with --in-place'
+  const isSource =
+    kind === 'virtualMachine' && draft.get(kind, id)?.meta.uid === backup.status.sourceUid
+
+  const inPlace = isSource ? ', or overwrite its disks with --in-place' : ''
   const remedy = `choose another name with --name${inPlace}`
   requireUnusedName(noun, draft.get(kind, id), draft.stamp, remedy)
 

@@ -61,6 +61,7 @@ export function forecastLoss(
       hasCapacity,
       stoppedVolumes,
     })
+
     return reason ? exposure(`vm/${name}`, reason) : []
   })
 

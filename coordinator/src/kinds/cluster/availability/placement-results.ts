@@ -92,6 +92,7 @@ function exposuresBeyond(
     plane,
     nodes.filter((node) => isOnline(state, node)),
   )
+
   const exposed = Object.values(forecastLoss(state, loss, subjects)).flat()
   return withAlreadyDown(alreadyDown, exposed).filter(({ subject }) => !subjects.has(subject))
 }

@@ -79,6 +79,7 @@ export function estimateDrainTime(
       (sum, bytes) => sum + Math.max(copyTimeMs('VolumeMove', bytes), bytes / bytesPerMsLimit),
       0,
     )
+
     const memoryMs = vm ? copyTimeMs('VirtualMachineMove', vm.spec.compute.memoryBytes) : 0
     const endMs = startMs + diskMs + memoryMs
 

@@ -57,6 +57,7 @@ export function withFloatingIpsBound(
   const added = due
     .slice(0, room)
     .map((value): Write => ({ kind: 'floatingIp', id: value.meta.name, value }))
+
   return { outcome, writes: [...writes, ...added] }
 }
 

@@ -66,8 +66,10 @@ export function decideUpdateFloatingIp(
   const meta = { ...before.meta, generation: before.meta.generation + 1 }
   const ip = { meta, spec, status: isReassigned ? unbound(before.status) : before.status }
   if (isReassigned) checkTarget(draft, ip)
-  if (isReassigned || spec.internalNetwork !== before.spec.internalNetwork)
+
+  if (isReassigned || spec.internalNetwork !== before.spec.internalNetwork) {
     checkInterface(state, ip)
+  }
 
   draft.put('floatingIp', name, bound(state, ip))
   draft.event('Normal', 'FloatingIpUpdated', `floating-ip/${name}`, describe(ip))

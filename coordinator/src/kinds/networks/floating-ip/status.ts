@@ -21,8 +21,9 @@ export function floatingIpStatus(state: StateView, ip: FloatingIp): FloatingIpSt
 
 function whyUnreachable(state: StateView, ip: FloatingIp): string {
   const { meta, status } = ip
-  if (!status.internalNetwork)
+  if (!status.internalNetwork) {
     return 'no router connects an IPv4 subnet of the VM to the external network'
+  }
 
   const problem = `no router connects the VM in network ${status.internalNetwork} to the external network`
   const other = routeToExternal(state, { ...ip, status: unbound(status) })?.network

@@ -156,7 +156,9 @@ function usable(draft: Draft, { tenant }: Owner, name: string): NetworkRecord {
     return network
   }
 
-  throw new KeelsonError('NOT_FOUND', `network "${name}" does not exist`)
+  // The same text for both causes, so that a tenant learns nothing about others' networks.
+  const unshared = tenant ? `, or is not shared with tenant "${tenant}"` : ''
+  throw new KeelsonError('NOT_FOUND', `network "${name}" does not exist${unshared}`)
 }
 
 function forbid(problem: string, ...details: readonly string[]): never {
