@@ -157,15 +157,15 @@ it("holds a drain's resync to its bandwidth limit, and lifts the limit afterward
     .ok('dd if=/dev/urandom of=/run/keelson/volumes/paced bs=1M count=32 oflag=direct')
   await keelson('volume detach paced')
 
-  await keelson('node drain n1 --bandwidth 512KiB')
+  await keelson('node drain n1 --bandwidth 1MiB')
   await cluster.untilVolume('paced', isRedundant)
 
   const target = lab.host('n4')
   const log = await target.ok("dmesg | grep 'paced.*Resync done'")
   const kibPerSecond = [...log.matchAll(/(\d+) K\/sec/g)].map(([, rate]) => Number(rate))
   expect(kibPerSecond).not.toEqual([])
-  expect(Math.max(...kibPerSecond)).toBeLessThan(600)
+  expect(Math.max(...kibPerSecond)).toBeLessThan(1_100)
 
-  await target.waitFor("! drbdsetup show paced | grep 'c-max-rate.*512k'")
+  await target.waitFor("! drbdsetup show paced | grep 'c-max-rate.*1024k'")
   await storage.expectEqualBytes('paced')
 })
