@@ -5,7 +5,7 @@
  */
 import { hash } from 'node:crypto'
 import { globSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
-import { join, resolve } from 'node:path'
+import { basename, join, resolve } from 'node:path'
 import { rolldown } from 'rolldown'
 
 const ROOT = resolve(import.meta.dirname, '..')
@@ -25,14 +25,19 @@ const styles = [
   'node_modules/uplot/dist/uPlot.min.css',
   'node_modules/@xterm/xterm/css/xterm.css',
   ...globSync('console/style/*.css', { cwd: ROOT }).sort(),
-]
+].map((path) => read(path).toString())
+
+// The style of a page applies only within that page. `:where` keeps each rule's specificity.
+const pageStyles = globSync('console/style/pages/*.css', { cwd: ROOT })
+  .sort()
+  .map((path) => `:where(main[data-page="${basename(path, '.css')}"]) {\n${read(path)}}`)
 
 const files = new Map<string, string | Buffer>([
   ...output.map(
     (one) => [one.fileName, one.type === 'chunk' ? one.code : Buffer.from(one.source)] as const,
   ),
   ['theme.js', read('console/theme.js')],
-  ['style.css', styles.map((path) => read(path).toString()).join('\n')],
+  ['style.css', [...styles, ...pageStyles].join('\n')],
   ['novnc-license.txt', read('node_modules/@novnc/novnc/LICENSE.txt')],
 ])
 

@@ -111,6 +111,20 @@ it('turns encryption in transit on, and shows the change when the CLI turns it o
   await admin.section('Disabled').waitFor()
 })
 
+it("applies a page's styles only within that page", async () => {
+  const heightOfCells = async (page: string) => {
+    await user.visit(page)
+    return user.page.locator('main').evaluate((main) => {
+      main.insertAdjacentHTML('beforeend', '<div class="tall"><div class="cells"></div></div>')
+      const height = main.lastElementChild.firstElementChild.offsetHeight
+      main.lastElementChild.remove()
+      return height
+    })
+  }
+
+  expect([await heightOfCells('overview'), await heightOfCells('volumes')]).toEqual([360, 0])
+})
+
 it('guides the administrator of an empty cluster', async () => {
   await user.visit('overview')
   const step = user.page.locator('[aria-current=step]')

@@ -65,7 +65,13 @@ function SignedIn() {
       </button>
       <Sidebar current={page?.within ?? page?.name ?? ''} status={status} who={who} />
       <TopBar onFind={() => setAbove('palette')} who={who} />
-      <main id="main" tabIndex={-1} class={lostAt === undefined ? '' : 'stale'} key={page?.name}>
+      <main
+        id="main"
+        data-page={page?.name}
+        tabIndex={-1}
+        class={lostAt === undefined ? '' : 'stale'}
+        key={page?.name}
+      >
         {who?.readOnlyReason && (
           <p class="note warn" role="status">
             <strong>You can view your resources, but not change them</strong>, because{' '}
