@@ -61,7 +61,7 @@ function consequencesOf({ deletions, effects }: Consequences) {
   return { deletions, effects }
 }
 
-/** What an accepted request has done without saying so, or has said differently from its dry run. */
+/** What an accepted request has done without saying so, or has said unlike its dry run. */
 export function unannounced(
   cluster: TestCluster,
   [method]: Request,

@@ -204,6 +204,7 @@ it('status, verify, simulate and the VM itself agree that it stops with the only
   expect(played!.summary).toContain('1 VM restarts')
   expect(firstResultWithForecast(state, plane, step, played!)).toMatchObject({
     summary: expect.stringContaining('1 VM stops'),
+    moves: expect.not.arrayContaining([expect.objectContaining({ subject: 'vm/web' })]),
     forecast,
   })
 })

@@ -37,7 +37,7 @@ interface VolumeSummary
   readonly fingerprint: string
 }
 
-/** How long VMs wait for a higher priority after a boot, or for their turn without a coordinator. */
+/** How long VMs wait for a higher priority after a boot, or for a turn without a coordinator. */
 const START_ORDER_MS = 120_000
 const WORST_FIRST: readonly PeerVerdict[] = ['Refused', 'Unknown']
 

@@ -11,7 +11,7 @@ const SETTLE_MS = 150_000
 /** Longer than a node gives its peers to connect before it gets a grant. */
 const ATTACH_MS = 15_000
 
-/** The general faults leave an arbitrary layout. One more may still be in effect at the forecast. */
+/** The general faults leave an arbitrary layout. One more may still be active at the forecast. */
 export const FORECAST_MIX: Mix = {
   drawVms: MIX_WITHOUT_RESTORES.drawVms,
   async startActors(run) {

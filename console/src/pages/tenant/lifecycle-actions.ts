@@ -2,8 +2,7 @@
 
 import type { Tenant } from '@keelson/shared/model'
 import { callApi, deleteTenant, resumeTenant, suspendTenant } from '@keelson/shared/web'
-import { withEffects } from '../../actions/consequences.ts'
-import type { Action } from '../../actions/index.ts'
+import { type Action, withEffects } from '../../actions/index.ts'
 import { countWithNoun } from '../../format.ts'
 import { cli, flagValue } from '../../forms/index.ts'
 

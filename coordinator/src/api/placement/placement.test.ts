@@ -174,7 +174,9 @@ describe('WhatIf', () => {
       expect.stringContaining('n1 comes back: '),
     ])
     expect(results![0]!.impacts[0]).toMatchObject({ subject: 'volume/logs', kind: 5 })
-    expect(results![0]!.moves[0]).toMatchObject({ number: 1, kind: 2, subject: 'vm/db' })
+
+    // No replica of the fixture has reported, so the forecast lets no VM restart.
+    expect(results![0]!.moves[0]).toMatchObject({ number: 1, kind: 4, subject: 'volume/data' })
     expect([resourceVersion, state.revision]).toEqual([BigInt(revision), revision])
   })
 

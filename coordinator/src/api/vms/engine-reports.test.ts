@@ -43,7 +43,7 @@ async function start(fields: DeepPartial<CreateVirtualMachineRequest> = {}) {
   await pipeline.submit(stampedCommand(scene, 'SetRecordForms', 'cluster', { forms }))
   for (const command of populate(scene)) await pipeline.submit(command)
   const admission = createAdmission({ clock: createFakeClock(), rng: seededRng(1) })
-  const term = { pipeline, admission } as unknown as Term
+  const term = { pipeline, admission, store, clock: createFakeClock() } as unknown as Term
   const service = virtualMachineHandlers(() => term) as Required<
     ServiceHandlers<typeof VirtualMachineServiceService>
   >

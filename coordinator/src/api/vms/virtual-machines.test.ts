@@ -51,7 +51,7 @@ async function start() {
   for (const command of tenantCommands(scene, 't1')) await pipeline.submit(command)
 
   const admission = createAdmission({ clock: createFakeClock(), rng: seededRng(1) })
-  const term = { pipeline, admission } as unknown as Term
+  const term = { pipeline, admission, store, clock: createFakeClock() } as unknown as Term
   const service = virtualMachineHandlers(() => term) as Service
 
   const report = async () => {

@@ -110,7 +110,7 @@ function configuredReplicas(state: StateView, volume: Volume): readonly Replica[
   )
 }
 
-/** The target of a resync sets its pace. `resync-rate` applies if a class turns the controller off. */
+/** A resync's target sets its pace. `resync-rate` applies without the rate controller. */
 function throttleOptions(bytesPerSecond: number | undefined): Record<string, string> {
   if (bytesPerSecond === undefined) return {}
 

@@ -230,7 +230,7 @@ function verifyHistory({ kind, fields }: StateEvent): Fields {
   return isDisconnected && (isInSync || isFromDrbd9(fields)) ? hasNoVerifyMarks : {}
 }
 
-/** The field that tracks whether a peer was demoted while connected. A lost one's role is Unknown. */
+/** Tracks whether a peer was demoted while connected. A lost one's role is Unknown. */
 function roleHistory(before: Fields | undefined, { fields, object }: StateEvent): Fields {
   if (object !== 'connection') return {}
   if (fields.role === 'Primary') return { 'stepped-down': '' }

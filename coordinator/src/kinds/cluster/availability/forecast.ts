@@ -10,9 +10,9 @@ import { isImageCopy } from '../../storage/image-copy/index.ts'
 import { activeWriters } from '../../storage/replica/writers.ts'
 import { vmRunState } from '../../vms/vm/run-state.ts'
 import { verdictOnLoss, whyNoFencing } from '../fencing/failover.ts'
+import { type NodeLoss, whyVolumeStops } from '../fencing/volume-loss.ts'
 import { kubernetesOutages, kubernetesVoters } from '../node/control-plane.ts'
 import { type Exposure, exposure, type Reason } from './exposures.ts'
-import { type NodeLoss, whyVolumeStops } from './volume-loss.ts'
 
 /** What a loss takes down, by part of the cluster. */
 export interface Forecast {

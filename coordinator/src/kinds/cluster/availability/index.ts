@@ -1,4 +1,6 @@
 /** Predicts how the failure or reboot of a node affects data, VMs and the control plane. */
+
+export { lossOf } from '../fencing/volume-loss.ts'
 export {
   type ControlPlane,
   type ControlPlaneMember,
@@ -7,4 +9,3 @@ export {
 export { forecastLoss } from './forecast.ts'
 export { checkWithForecast, firstResultWithForecast } from './placement-results.ts'
 export { failureTolerance } from './tolerance.ts'
-export { lossOf } from './volume-loss.ts'

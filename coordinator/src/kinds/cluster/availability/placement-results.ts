@@ -10,10 +10,10 @@ import { fleetView, withImpacts } from '../../../placement/index.ts'
 import type { StateView } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
 import { isVmDown } from '../../vms/vm/outage.ts'
+import { lossOf } from '../fencing/volume-loss.ts'
 import type { ControlPlane } from '../node/control-plane.ts'
 import { type Exposure, needsManualFencing, summarize, withAlreadyDown } from './exposures.ts'
 import { forecastLoss, isTooLarge } from './forecast.ts'
-import { lossOf } from './volume-loss.ts'
 
 /** Returns the check unchanged if it covers several domains, or the cluster is too large. */
 export function checkWithForecast(
@@ -62,7 +62,13 @@ export function firstResultWithForecast(
   const corrected = new Set(corrections.map(({ subject }) => subject))
   const kept = result.impacts.filter(({ subject }) => !corrected.has(subject))
 
-  return { ...withImpacts(result, [...corrections, ...kept]), forecast: summarize(exposed) }
+  // A VM that stops does not restart elsewhere. No other move waits for a restart.
+  const moves = result.moves
+    .filter(({ subject }) => !(subject.startsWith('vm/') && corrected.has(subject)))
+    .map((move, index) => ({ ...move, number: index + 1 }))
+
+  const rest = { ...result, moves, moveCount: moves.length }
+  return { ...withImpacts(rest, [...kept, ...corrections]), forecast: summarize(exposed) }
 }
 
 function toImpact(exposed: Exposure): readonly Impact[] {

@@ -11,6 +11,7 @@ import { isOnline } from '../../common/lookup.ts'
 import { whyVolumeUnavailable } from '../../common/volume-outage.ts'
 import { isImageCopy } from '../../storage/image-copy/index.ts'
 import { isVmDown } from '../../vms/vm/outage.ts'
+import { lossOf } from '../fencing/volume-loss.ts'
 import {
   type ControlPlane,
   kubernetesOutages,
@@ -20,7 +21,6 @@ import {
 import { findCommonCauses } from './common-causes.ts'
 import { type Exposure, summarize, withAlreadyDown } from './exposures.ts'
 import { type Forecast, forecastLoss, isTooLarge } from './forecast.ts'
-import { lossOf } from './volume-loss.ts'
 
 const EMPTY: Tolerance = { outcome: 'Empty', gaps: [] }
 

@@ -10,10 +10,10 @@ import { whyTiedToNode } from '../../vms/vm/pending-stop.ts'
 import { needsPlacement } from '../../vms/vm/phase.ts'
 import { placeExistingVm } from '../../vms/vm/place.ts'
 import { hasSelfFencing } from '../../vms/vm/quorum-failover.ts'
-import { lossOf, type NodeLoss } from '../availability/volume-loss.ts'
 import type { ControlPlane } from '../node/control-plane.ts'
 import { exceedsOfflineLimit } from './policy.ts'
 import { type TakeoverObstacle, whyNoSurvivor } from './survivor.ts'
+import { lossOf, type NodeLoss } from './volume-loss.ts'
 
 const DISK_PROBLEMS: Readonly<Record<TakeoverObstacle, string>> = {
   NoCurrentReplica: 'has no up-to-date replica on another online node',
@@ -37,9 +37,9 @@ export function failoverVerdict(
 }
 
 /**
- * Predicts whether the VM would restart automatically on another node after a loss that includes its
- * own node. The verdict names the first obstacle, or else the
- * mechanism that makes the restart safe. `hasCapacity` tells whether another node can take the VM.
+ * Predicts whether the VM would restart automatically on another node after a loss that includes
+ * its own node. The verdict names the first obstacle, or else the mechanism that makes the restart
+ * safe. `hasCapacity` tells whether another node can take the VM.
  */
 export function verdictOnLoss(
   state: StateView,

@@ -5,8 +5,8 @@ import { isOnline } from '../../common/lookup.ts'
 import { replicasWithAllWrites } from '../../storage/replica/current-replicas.ts'
 import { findReplica } from '../../storage/replica/status.ts'
 import { activeWriters } from '../../storage/replica/writers.ts'
-import { type TakeoverObstacle, whyNoSurvivor } from '../fencing/survivor.ts'
 import { type ControlPlane, outagesWithout } from '../node/control-plane.ts'
+import { type TakeoverObstacle, whyNoSurvivor } from './survivor.ts'
 
 /** Nodes that fail together. */
 export interface NodeLoss {

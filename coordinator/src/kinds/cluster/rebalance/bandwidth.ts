@@ -2,17 +2,15 @@
  * Limits the bandwidth of a rebalance or drain. Under a limit, one move copies volumes at a time,
  * and its target node throttles that copy.
  */
-import type { DesiredTransfer, Move, RebalanceLimits, Volume } from '@keelson/shared/model'
+import type { Move, RebalanceLimits } from '@keelson/shared/model'
 import {
-  createSelection,
   type Draft,
   dataReplicas,
   type RebalanceRecord,
   type StateView,
 } from '../../../state/index.ts'
+import { runningMoves } from '../../storage/replica/copy-limit.ts'
 
-/** DRBD's lowest resync rate. */
-const SLOWEST_BYTES_PER_SECOND = 250 * 1024
 const MINUTE_MS = 60_000
 const MINUTES_OF_DAY = 24 * 60
 
@@ -61,38 +59,4 @@ export function copiesVolumes(state: StateView, { kind, subject, toNode }: Move)
     (volume) =>
       volume.status.move !== undefined || dataReplicas(volume).every(({ node }) => node !== toNode),
   )
-}
-
-/** The moves that have started and not ended. */
-export function runningMoves({ moves, plan }: RebalanceRecord): readonly Move[] {
-  return plan.moves.filter((_, index) => moves[index]?.phase === 'Running')
-}
-
-/** The rate at which a node may resync its replica; undefined for no limit. */
-export function resyncLimitOf(state: StateView, volume: Volume, node: string): number | undefined {
-  return volume.status.move?.toNode === node ? copyLimitOf(state, volume) : undefined
-}
-
-/** The transfer of a volume's move, with the limit of the plan that the move belongs to. */
-export function limitedTransfer(state: StateView, volume: Volume): DesiredTransfer {
-  const bytesPerSecond = copyLimitOf(state, volume)
-  return { ...volume.status.move!.transfer!, ...(bytesPerSecond && { bytesPerSecond }) }
-}
-
-const limited = createSelection(
-  (record: RebalanceRecord) =>
-    record.copyBytesPerSecond !== undefined && runningMoves(record).length > 0,
-)
-
-function copyLimitOf(state: StateView, { meta, status }: Volume): number | undefined {
-  const { followsVm, offline, toNode, transfer } = status.move!
-  const subjects = [`volume/${meta.name}`, `vm/${followsVm}`]
-  const rate = limited(state.rebalances).find((record) =>
-    runningMoves(record).some(({ subject }) => subjects.includes(subject)),
-  )?.copyBytesPerSecond
-  if (rate === undefined) return undefined
-
-  // Snapshots are transferred while DRBD syncs the replica.
-  const streams = transfer && !offline && toNode !== '' ? 2 : 1
-  return Math.max(SLOWEST_BYTES_PER_SECOND, Math.floor(rate / streams))
 }

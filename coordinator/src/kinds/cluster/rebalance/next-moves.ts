@@ -16,10 +16,11 @@ import { fleetView } from '../../../placement/index.ts'
 import type { RebalanceRecord, StateView } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
 import { pendingExpendableSnapshots } from '../../storage/replica/busy.ts'
+import { runningMoves } from '../../storage/replica/copy-limit.ts'
 import { isFresh, isReporting } from '../../storage/replica/epochs.ts'
 import { hasOnlySnapshotsOn } from '../../storage/replica/move-start.ts'
 import { isConfirmedOff, isUsedOn } from '../../storage/replica/unreachable-node.ts'
-import { bandwidthAt, copiesVolumes, runningMoves } from './bandwidth.ts'
+import { bandwidthAt, copiesVolumes } from './bandwidth.ts'
 
 /** A move with the reason why it cannot start. */
 export interface BlockedMove {

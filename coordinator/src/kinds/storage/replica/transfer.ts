@@ -23,10 +23,10 @@ import {
   poolId,
   type StateView,
 } from '../../../state/index.ts'
-import { limitedTransfer } from '../../cluster/rebalance/bandwidth.ts'
 import { findNode, isOnline } from '../../common/lookup.ts'
 import { refuseVolume } from '../../common/refuse.ts'
 import type { PoolLocation } from './allocation.ts'
+import { limitedTransfer } from './copy-limit.ts'
 import { copyOn, isLastCopy, offlineMs, snapshotsOn } from './snapshot-copies.ts'
 import { withStatus } from './status.ts'
 

@@ -113,7 +113,7 @@ function failoverOutlook(state: StateView, vm: VirtualMachine): string {
   const tie = whyTiedToNode(vm)
   return tie
     ? ` and has lost quorum: the VM waits for it, because ${tie}`
-    : ` and has lost quorum: the VM can fail over after ${delay}`
+    : ` and has lost quorum: the VM can fail over after ${delay}, if a node has room for it`
 }
 
 /**
