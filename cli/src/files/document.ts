@@ -51,6 +51,11 @@ function contentOf(
   shown: string,
   revive: ScalarReviver | undefined,
 ): unknown {
+  // The parser has run out of stack, and so would every walk of its result.
+  if (document.errors.some(({ code }) => code === 'RESOURCE_EXHAUSTION')) {
+    throw usageError(`${shown}: its lists or mappings are nested too deeply`)
+  }
+
   keepTypedText(document, yaml, revive)
 
   const [problem = repeatedKey(document, yaml)] = document.errors

@@ -70,6 +70,13 @@ describe('reading an input file', () => {
   })
 })
 
+it.each([
+  ['brackets', `${'['.repeat(20_000)}${']'.repeat(20_000)}`],
+  ['dashes', `${'- '.repeat(20_000)}x`],
+])('refuses YAML whose %s are nested too deeply, and says so', async (_, text) => {
+  await expect(readDocument(await save(text))).rejects.toThrow('nested too deeply')
+})
+
 describe('YAML aliases', () => {
   it('can repeat one value thousands of times', async () => {
     const text = `spec: &spec { size: 1GiB }\nall: [${Array(3_000).fill('*spec').join(', ')}]`
