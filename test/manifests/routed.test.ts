@@ -52,6 +52,14 @@ it('prints the routes for the upstream router, until BGP announces them', async 
     .toMatch(/BGP speakers:\n.*\n(.* yes.*\n){3}/)
 })
 
+it('names the routes that a manifest would withdraw in its dry run', async () => {
+  const manifest = 'router: { meta: { name: edge }, spec: { exit: { floatingAddresses: [] } } }'
+  const { code, stderr } = await cluster.run('apply --dry-run', manifest)
+
+  expect([code, stderr]).toEqual([0, expect.stringMatching(/withdraw.*198\.51\.100\.0/)])
+  expect(await cluster.ok('floating-ip list')).toContain('198.51.100.0')
+})
+
 it('"floating-ip list" with -o name or -o json omits floating IPs that are defined inside a router', async () => {
   expect(await cluster.ok('floating-ip list -o name')).toBe('')
   expect(JSON.parse(await cluster.ok('floating-ip list -o json')).floatingIps).toEqual([])

@@ -83,6 +83,21 @@ describe.each(RESOURCES)('$message', ({ message, noun }) => {
   })
 })
 
+it.each([
+  ['CreateVmSnapshot', { virtualMachine: 'web' }],
+  ['CreateSnapshot', { volume: 'data' }],
+  ['CreateBackup', { virtualMachine: 'web' }],
+  ['CreateBackup', { volume: 'data' }],
+])('%s of %j is refused if another resource has the name of its source', async (method, source) => {
+  const { meta } = 'volume' in source ? cluster.state.volumes.get('shop/data')! : web()
+  const request = { name: 'guarded', ...source, dryRun: true }
+  await cluster.submit(method, { ...request, expectedSourceUid: meta.uid }, 'shop')
+
+  await expect(
+    cluster.submit(method, { ...request, expectedSourceUid: 'another' }, 'shop'),
+  ).rejects.toMatchObject({ reason: 'uid-mismatch' })
+})
+
 describe('an update mask', () => {
   const patch = (updateMask: string, specPatch: object, more = {}, tenant = 'shop') =>
     cluster.submit(

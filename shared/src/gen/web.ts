@@ -302,7 +302,7 @@ export const protectVolume: Method<{ readonly name?: string; readonly enabled?: 
   answer: () => ProtectVolumeResponseShape,
 }
 
-export const createSnapshot: Method<{ readonly name?: string; readonly volume?: string; readonly labels?: Readonly<Record<string, string>>; readonly dryRun?: boolean }, CreateSnapshotResponse> = {
+export const createSnapshot: Method<{ readonly name?: string; readonly volume?: string; readonly labels?: Readonly<Record<string, string>>; readonly dryRun?: boolean; readonly expectedSourceUid?: string }, CreateSnapshotResponse> = {
   path: '/keelson.v1.SnapshotService/CreateSnapshot',
   answer: () => CreateSnapshotResponseShape,
 }
@@ -442,7 +442,7 @@ export const rollbackVirtualMachine: Method<{ readonly name?: string; readonly s
   answer: () => RollbackVirtualMachineResponseShape,
 }
 
-export const cloneVirtualMachine: Method<{ readonly virtualMachine?: string; readonly name?: string; readonly snapshot?: string; readonly start?: boolean; readonly labels?: Readonly<Record<string, string>>; readonly dryRun?: boolean; readonly nodes?: readonly string[]; readonly storageClass?: string; readonly replicas?: number }, CloneVirtualMachineResponse> = {
+export const cloneVirtualMachine: Method<{ readonly virtualMachine?: string; readonly name?: string; readonly snapshot?: string; readonly start?: boolean; readonly labels?: Readonly<Record<string, string>>; readonly dryRun?: boolean; readonly nodes?: readonly string[]; readonly storageClass?: string; readonly replicas?: number; readonly expectedUid?: string }, CloneVirtualMachineResponse> = {
   path: '/keelson.v1.VirtualMachineService/CloneVirtualMachine',
   answer: () => CloneVirtualMachineResponseShape,
 }
@@ -517,7 +517,7 @@ export const reportKubeVirt: Method<{ readonly installed?: boolean }, ReportKube
   answer: () => ReportKubeVirtResponseShape,
 }
 
-export const createBackup: Method<{ readonly name?: string; readonly target?: string; readonly volume?: string; readonly virtualMachine?: string; readonly full?: boolean; readonly labels?: Readonly<Record<string, string>>; readonly dryRun?: boolean; readonly app?: string }, CreateBackupResponse> = {
+export const createBackup: Method<{ readonly name?: string; readonly target?: string; readonly volume?: string; readonly virtualMachine?: string; readonly full?: boolean; readonly labels?: Readonly<Record<string, string>>; readonly dryRun?: boolean; readonly app?: string; readonly expectedSourceUid?: string }, CreateBackupResponse> = {
   path: '/keelson.v1.BackupService/CreateBackup',
   answer: () => CreateBackupResponseShape,
 }
@@ -1372,7 +1372,7 @@ export const listTenantUsage: Method<{ readonly tenant?: string; readonly fromDa
   answer: () => ListTenantUsageResponseShape,
 }
 
-export const createVmSnapshot: Method<{ readonly name?: string; readonly virtualMachine?: string; readonly labels?: Readonly<Record<string, string>>; readonly dryRun?: boolean }, CreateVmSnapshotResponse> = {
+export const createVmSnapshot: Method<{ readonly name?: string; readonly virtualMachine?: string; readonly labels?: Readonly<Record<string, string>>; readonly dryRun?: boolean; readonly expectedSourceUid?: string }, CreateVmSnapshotResponse> = {
   path: '/keelson.v1.VmSnapshotService/CreateVmSnapshot',
   answer: () => CreateVmSnapshotResponseShape,
 }
@@ -2668,6 +2668,7 @@ export interface CheckSpecResponse {
 
 export interface CheckChangesResponse {
   readonly refusals: readonly RefusedCall[]
+  readonly effects?: model.Effects
 }
 
 export interface RefusedCall {
@@ -3048,6 +3049,7 @@ const NodeSummaryShape: Shape = {
   inletCelsius: { maybe: 0 },
   powerWatts: { maybe: 0 },
   bays: [() => BaySummaryShape],
+  inMaintenance: { maybe: false },
 }
 
 const BaySummaryShape: Shape = {
@@ -6317,6 +6319,7 @@ const CheckSpecResponseShape: Shape = {
 
 const CheckChangesResponseShape: Shape = {
   refusals: [() => RefusedCallShape],
+  effects: { maybe: () => EffectsShape },
 }
 
 const RefusedCallShape: Shape = {

@@ -98,7 +98,9 @@ export async function callApiTimed<Question extends object, Answer>(
 
 /** A page can be minutes old, so a request has to name each precondition that its method has. */
 type WithPreconditions<Question> = Question &
-  Required<Pick<Question, keyof Question & ('expectedUid' | 'expectedGeneration')>>
+  Required<
+    Pick<Question, keyof Question & ('expectedUid' | 'expectedSourceUid' | 'expectedGeneration')>
+  >
 
 /** Calls a method. Throws `ApiCallError`. */
 export async function callApi<Question extends object, Answer>(

@@ -1,6 +1,7 @@
 /**
  * Handles the request fields that mean the same for every kind: `expected_uid`,
- * `expected_generation`, `update_mask`, and "node/name". Handlers get a request without them.
+ * `expected_source_uid`, `expected_generation`, `update_mask`, and "node/name". Handlers get a
+ * request without them.
  */
 import { int64 } from '@keelson/shared/codec'
 import { contractOf, messagesOf } from '@keelson/shared/contract'
@@ -30,6 +31,7 @@ type ChangeRequest = Message & {
   readonly specPatch?: Message
   readonly updateMask?: readonly string[]
   readonly expectedUid?: string
+  readonly expectedSourceUid?: string
   readonly expectedGeneration?: bigint
 }
 
@@ -52,6 +54,12 @@ export function withPreconditions<H extends object>(
 
     const conditional: Handler = async (given, context) => {
       const request = resource?.find && !key.startsWith('create') ? withNode(given) : given
+      if (request.expectedSourceUid) {
+        const { expectedSourceUid: uid, ...plain } = request
+        const expected = { ...sourceOf(plain), uid, generation: 0 }
+        return handle(plain, { ...context, conditions: { ...context.conditions, expected } })
+      }
+
       const { expectedGeneration, expectedUid, specPatch, updateMask } = request
       if (!(expectedGeneration || expectedUid || specPatch || updateMask)) {
         return handle(request, context)
@@ -91,6 +99,14 @@ function withNode(request: ChangeRequest): ChangeRequest {
   }
 
   return { ...request, name: localName(name), node, ...(spec && { spec: { ...spec, node } }) }
+}
+
+/** What a new snapshot or backup is taken of. */
+function sourceOf({ virtualMachine, volume }: Message): { noun: string; id: string } {
+  if (virtualMachine) return { noun: 'vm', id: virtualMachine as string }
+  if (!volume) refuseField('expected_source_uid', 'applies only to a volume or VM')
+
+  return { noun: 'volume', id: volume as string }
 }
 
 /** The first field of a request names the resource that it is about. */

@@ -128,6 +128,7 @@ function summaryOf(
     name,
     phase: node.status.phase,
     schedulable: node.spec.schedulable,
+    ...(node.status.maintenanceUntil !== undefined && { inMaintenance: true }),
     trouble: finding?.reason ?? '',
     message: finding?.message ?? '',
     amounts,

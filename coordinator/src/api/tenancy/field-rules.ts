@@ -56,6 +56,7 @@ export const PLAIN_FIELDS: ReadonlySet<string> = new Set([
   'orderBy',
   'pageToken',
   'expectedUid',
+  'expectedSourceUid',
   'updateMask',
 ])
 

@@ -119,6 +119,7 @@ export const nodeSummaryCodec = to.record<pb.NodeSummary, model.NodeSummary>({
   inletCelsius: to.optional(to.number),
   powerWatts: to.optional(to.number),
   bays: to.list(baySummaryCodec),
+  inMaintenance: to.optional(to.bool),
 })
 
 export const domainSummaryCodec = to.record<pb.DomainSummary, model.DomainSummary>({

@@ -216,6 +216,8 @@ export interface NodeSummary {
   readonly powerWatts?: number
   /** Its disks in order of their bays. */
   readonly bays: readonly BaySummary[]
+  /** Whether it is in maintenance mode. */
+  readonly inMaintenance?: boolean
 }
 
 /** The nodes of a failure domain together. */

@@ -227,7 +227,11 @@ export interface CreateBackupRequest {
   /** Validate the request without changing anything. */
   dryRun: boolean;
   /** Managed app to back up, such as "tenant-shop/Postgres/db"; absent for another source. */
-  app?: string | undefined;
+  app?:
+    | string
+    | undefined;
+  /** FAILED_PRECONDITION unless the volume or VM has this meta.uid. */
+  expectedSourceUid?: string | undefined;
 }
 
 export interface CreateBackupRequest_LabelsEntry {
@@ -1147,6 +1151,7 @@ function createBaseCreateBackupRequest(): CreateBackupRequest {
     labels: {},
     dryRun: false,
     app: undefined,
+    expectedSourceUid: undefined,
   };
 }
 
@@ -1175,6 +1180,9 @@ export const CreateBackupRequest: MessageFns<CreateBackupRequest> = {
     }
     if (message.app !== undefined) {
       writer.uint32(66).string(message.app);
+    }
+    if (message.expectedSourceUid !== undefined) {
+      writer.uint32(4106).string(message.expectedSourceUid);
     }
     return writer;
   },
@@ -1259,6 +1267,14 @@ export const CreateBackupRequest: MessageFns<CreateBackupRequest> = {
             message.app = reader.string();
             continue;
           }
+          case 513: {
+            if (tag !== 4106) {
+              break;
+            }
+
+            message.expectedSourceUid = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1302,6 +1318,11 @@ export const CreateBackupRequest: MessageFns<CreateBackupRequest> = {
         ? globalThis.Boolean(object.dry_run)
         : false,
       app: isSet(object.app) ? globalThis.String(object.app) : undefined,
+      expectedSourceUid: isSet(object.expectedSourceUid)
+        ? globalThis.String(object.expectedSourceUid)
+        : isSet(object.expected_source_uid)
+        ? globalThis.String(object.expected_source_uid)
+        : undefined,
     };
   },
 
@@ -1337,6 +1358,9 @@ export const CreateBackupRequest: MessageFns<CreateBackupRequest> = {
     if (message.app !== undefined) {
       obj.app = message.app;
     }
+    if (message.expectedSourceUid !== undefined) {
+      obj.expectedSourceUid = message.expectedSourceUid;
+    }
     return obj;
   },
 
@@ -1361,6 +1385,7 @@ export const CreateBackupRequest: MessageFns<CreateBackupRequest> = {
     );
     message.dryRun = object.dryRun ?? false;
     message.app = object.app ?? undefined;
+    message.expectedSourceUid = object.expectedSourceUid ?? undefined;
     return message;
   },
 };

@@ -485,6 +485,8 @@ export interface NodeSummary {
     | undefined;
   /** Its disks in order of their bays. */
   bays: BaySummary[];
+  /** Whether it is in maintenance mode. */
+  inMaintenance?: boolean | undefined;
 }
 
 /** Summary of one drive bay. */
@@ -3045,6 +3047,7 @@ function createBaseNodeSummary(): NodeSummary {
     inletCelsius: undefined,
     powerWatts: undefined,
     bays: [],
+    inMaintenance: undefined,
   };
 }
 
@@ -3085,6 +3088,9 @@ export const NodeSummary: MessageFns<NodeSummary> = {
     }
     for (const v of message.bays) {
       BaySummary.encode(v!, writer.uint32(98).fork()).join();
+    }
+    if (message.inMaintenance !== undefined) {
+      writer.uint32(104).bool(message.inMaintenance);
     }
     return writer;
   },
@@ -3198,6 +3204,14 @@ export const NodeSummary: MessageFns<NodeSummary> = {
             message.bays.push(BaySummary.decode(reader, reader.uint32()));
             continue;
           }
+          case 13: {
+            if (tag !== 104) {
+              break;
+            }
+
+            message.inMaintenance = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3246,6 +3260,11 @@ export const NodeSummary: MessageFns<NodeSummary> = {
       bays: globalThis.Array.isArray(object?.bays)
         ? object.bays.map((e: any) => BaySummary.fromJSON(e))
         : [],
+      inMaintenance: isSet(object.inMaintenance)
+        ? globalThis.Boolean(object.inMaintenance)
+        : isSet(object.in_maintenance)
+        ? globalThis.Boolean(object.in_maintenance)
+        : undefined,
     };
   },
 
@@ -3287,6 +3306,9 @@ export const NodeSummary: MessageFns<NodeSummary> = {
     if (message.bays?.length) {
       obj.bays = message.bays.map((e) => BaySummary.toJSON(e));
     }
+    if (message.inMaintenance !== undefined) {
+      obj.inMaintenance = message.inMaintenance;
+    }
     return obj;
   },
 
@@ -3307,6 +3329,7 @@ export const NodeSummary: MessageFns<NodeSummary> = {
     message.inletCelsius = object.inletCelsius ?? undefined;
     message.powerWatts = object.powerWatts ?? undefined;
     message.bays = object.bays?.map((e) => BaySummary.fromPartial(e)) || [];
+    message.inMaintenance = object.inMaintenance ?? undefined;
     return message;
   },
 };

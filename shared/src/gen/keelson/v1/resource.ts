@@ -127,6 +127,8 @@ export interface ProposedCall {
 export interface CheckChangesResponse {
   /** The refused calls in order; empty if all would be accepted. */
   refusals: RefusedCall[];
+  /** What else the accepted calls would change; absent if nothing. */
+  effects?: Effects | undefined;
 }
 
 /** The error that a call would return. */
@@ -1244,13 +1246,16 @@ export const ProposedCall: MessageFns<ProposedCall> = {
 };
 
 function createBaseCheckChangesResponse(): CheckChangesResponse {
-  return { refusals: [] };
+  return { refusals: [], effects: undefined };
 }
 
 export const CheckChangesResponse: MessageFns<CheckChangesResponse> = {
   encode(message: CheckChangesResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     for (const v of message.refusals) {
       RefusedCall.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message.effects !== undefined) {
+      Effects.encode(message.effects, writer.uint32(18).fork()).join();
     }
     return writer;
   },
@@ -1276,6 +1281,14 @@ export const CheckChangesResponse: MessageFns<CheckChangesResponse> = {
             message.refusals.push(RefusedCall.decode(reader, reader.uint32()));
             continue;
           }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.effects = Effects.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1293,6 +1306,7 @@ export const CheckChangesResponse: MessageFns<CheckChangesResponse> = {
       refusals: globalThis.Array.isArray(object?.refusals)
         ? object.refusals.map((e: any) => RefusedCall.fromJSON(e))
         : [],
+      effects: isSet(object.effects) ? Effects.fromJSON(object.effects) : undefined,
     };
   },
 
@@ -1300,6 +1314,9 @@ export const CheckChangesResponse: MessageFns<CheckChangesResponse> = {
     const obj: any = {};
     if (message.refusals?.length) {
       obj.refusals = message.refusals.map((e) => RefusedCall.toJSON(e));
+    }
+    if (message.effects !== undefined) {
+      obj.effects = Effects.toJSON(message.effects);
     }
     return obj;
   },
@@ -1310,6 +1327,9 @@ export const CheckChangesResponse: MessageFns<CheckChangesResponse> = {
   fromPartial<I extends Exact<DeepPartial<CheckChangesResponse>, I>>(object: I): CheckChangesResponse {
     const message = createBaseCheckChangesResponse();
     message.refusals = object.refusals?.map((e) => RefusedCall.fromPartial(e)) || [];
+    message.effects = (object.effects !== undefined && object.effects !== null)
+      ? Effects.fromPartial(object.effects)
+      : undefined;
     return message;
   },
 };

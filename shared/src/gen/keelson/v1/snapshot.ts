@@ -368,6 +368,8 @@ export interface CreateSnapshotRequest {
   labels: { [key: string]: string };
   /** Validate the request without changing anything. */
   dryRun: boolean;
+  /** FAILED_PRECONDITION unless the volume has this meta.uid. */
+  expectedSourceUid?: string | undefined;
 }
 
 export interface CreateSnapshotRequest_LabelsEntry {
@@ -1964,7 +1966,7 @@ export const RollbackSnapshotResponse: MessageFns<RollbackSnapshotResponse> = {
 };
 
 function createBaseCreateSnapshotRequest(): CreateSnapshotRequest {
-  return { name: "", volume: "", labels: {}, dryRun: false };
+  return { name: "", volume: "", labels: {}, dryRun: false, expectedSourceUid: undefined };
 }
 
 export const CreateSnapshotRequest: MessageFns<CreateSnapshotRequest> = {
@@ -1980,6 +1982,9 @@ export const CreateSnapshotRequest: MessageFns<CreateSnapshotRequest> = {
     });
     if (message.dryRun !== false) {
       writer.uint32(32).bool(message.dryRun);
+    }
+    if (message.expectedSourceUid !== undefined) {
+      writer.uint32(4106).string(message.expectedSourceUid);
     }
     return writer;
   },
@@ -2032,6 +2037,14 @@ export const CreateSnapshotRequest: MessageFns<CreateSnapshotRequest> = {
             message.dryRun = reader.bool();
             continue;
           }
+          case 513: {
+            if (tag !== 4106) {
+              break;
+            }
+
+            message.expectedSourceUid = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2067,6 +2080,11 @@ export const CreateSnapshotRequest: MessageFns<CreateSnapshotRequest> = {
         : isSet(object.dry_run)
         ? globalThis.Boolean(object.dry_run)
         : false,
+      expectedSourceUid: isSet(object.expectedSourceUid)
+        ? globalThis.String(object.expectedSourceUid)
+        : isSet(object.expected_source_uid)
+        ? globalThis.String(object.expected_source_uid)
+        : undefined,
     };
   },
 
@@ -2090,6 +2108,9 @@ export const CreateSnapshotRequest: MessageFns<CreateSnapshotRequest> = {
     if (message.dryRun !== false) {
       obj.dryRun = message.dryRun;
     }
+    if (message.expectedSourceUid !== undefined) {
+      obj.expectedSourceUid = message.expectedSourceUid;
+    }
     return obj;
   },
 
@@ -2110,6 +2131,7 @@ export const CreateSnapshotRequest: MessageFns<CreateSnapshotRequest> = {
       {},
     );
     message.dryRun = object.dryRun ?? false;
+    message.expectedSourceUid = object.expectedSourceUid ?? undefined;
     return message;
   },
 };

@@ -1492,7 +1492,11 @@ export interface CloneVirtualMachineRequest {
     | string
     | undefined;
   /** Replicas of each new volume; absent for the count of the class, or of the source volume. */
-  replicas?: number | undefined;
+  replicas?:
+    | number
+    | undefined;
+  /** FAILED_PRECONDITION unless the source VM has this meta.uid. */
+  expectedUid?: string | undefined;
 }
 
 export interface CloneVirtualMachineRequest_LabelsEntry {
@@ -9973,6 +9977,7 @@ function createBaseCloneVirtualMachineRequest(): CloneVirtualMachineRequest {
     nodes: [],
     storageClass: undefined,
     replicas: undefined,
+    expectedUid: undefined,
   };
 }
 
@@ -10004,6 +10009,9 @@ export const CloneVirtualMachineRequest: MessageFns<CloneVirtualMachineRequest> 
     }
     if (message.replicas !== undefined) {
       writer.uint32(72).uint32(message.replicas);
+    }
+    if (message.expectedUid !== undefined) {
+      writer.uint32(82).string(message.expectedUid);
     }
     return writer;
   },
@@ -10096,6 +10104,14 @@ export const CloneVirtualMachineRequest: MessageFns<CloneVirtualMachineRequest> 
             message.replicas = reader.uint32();
             continue;
           }
+          case 10: {
+            if (tag !== 82) {
+              break;
+            }
+
+            message.expectedUid = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -10146,6 +10162,11 @@ export const CloneVirtualMachineRequest: MessageFns<CloneVirtualMachineRequest> 
         ? globalThis.String(object.storage_class)
         : undefined,
       replicas: isSet(object.replicas) ? globalThis.Number(object.replicas) : undefined,
+      expectedUid: isSet(object.expectedUid)
+        ? globalThis.String(object.expectedUid)
+        : isSet(object.expected_uid)
+        ? globalThis.String(object.expected_uid)
+        : undefined,
     };
   },
 
@@ -10184,6 +10205,9 @@ export const CloneVirtualMachineRequest: MessageFns<CloneVirtualMachineRequest> 
     if (message.replicas !== undefined) {
       obj.replicas = Math.round(message.replicas);
     }
+    if (message.expectedUid !== undefined) {
+      obj.expectedUid = message.expectedUid;
+    }
     return obj;
   },
 
@@ -10209,6 +10233,7 @@ export const CloneVirtualMachineRequest: MessageFns<CloneVirtualMachineRequest> 
     message.nodes = object.nodes?.map((e) => e) || [];
     message.storageClass = object.storageClass ?? undefined;
     message.replicas = object.replicas ?? undefined;
+    message.expectedUid = object.expectedUid ?? undefined;
     return message;
   },
 };

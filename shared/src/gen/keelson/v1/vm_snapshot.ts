@@ -90,6 +90,8 @@ export interface CreateVmSnapshotRequest {
   labels: { [key: string]: string };
   /** Validate the request without changing anything. */
   dryRun: boolean;
+  /** FAILED_PRECONDITION unless the VM has this meta.uid. */
+  expectedSourceUid?: string | undefined;
 }
 
 export interface CreateVmSnapshotRequest_LabelsEntry {
@@ -665,7 +667,7 @@ export const VmSnapshotDisk: MessageFns<VmSnapshotDisk> = {
 };
 
 function createBaseCreateVmSnapshotRequest(): CreateVmSnapshotRequest {
-  return { name: "", virtualMachine: "", labels: {}, dryRun: false };
+  return { name: "", virtualMachine: "", labels: {}, dryRun: false, expectedSourceUid: undefined };
 }
 
 export const CreateVmSnapshotRequest: MessageFns<CreateVmSnapshotRequest> = {
@@ -681,6 +683,9 @@ export const CreateVmSnapshotRequest: MessageFns<CreateVmSnapshotRequest> = {
     });
     if (message.dryRun !== false) {
       writer.uint32(32).bool(message.dryRun);
+    }
+    if (message.expectedSourceUid !== undefined) {
+      writer.uint32(4106).string(message.expectedSourceUid);
     }
     return writer;
   },
@@ -733,6 +738,14 @@ export const CreateVmSnapshotRequest: MessageFns<CreateVmSnapshotRequest> = {
             message.dryRun = reader.bool();
             continue;
           }
+          case 513: {
+            if (tag !== 4106) {
+              break;
+            }
+
+            message.expectedSourceUid = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -772,6 +785,11 @@ export const CreateVmSnapshotRequest: MessageFns<CreateVmSnapshotRequest> = {
         : isSet(object.dry_run)
         ? globalThis.Boolean(object.dry_run)
         : false,
+      expectedSourceUid: isSet(object.expectedSourceUid)
+        ? globalThis.String(object.expectedSourceUid)
+        : isSet(object.expected_source_uid)
+        ? globalThis.String(object.expected_source_uid)
+        : undefined,
     };
   },
 
@@ -795,6 +813,9 @@ export const CreateVmSnapshotRequest: MessageFns<CreateVmSnapshotRequest> = {
     if (message.dryRun !== false) {
       obj.dryRun = message.dryRun;
     }
+    if (message.expectedSourceUid !== undefined) {
+      obj.expectedSourceUid = message.expectedSourceUid;
+    }
     return obj;
   },
 
@@ -815,6 +836,7 @@ export const CreateVmSnapshotRequest: MessageFns<CreateVmSnapshotRequest> = {
       {},
     );
     message.dryRun = object.dryRun ?? false;
+    message.expectedSourceUid = object.expectedSourceUid ?? undefined;
     return message;
   },
 };
