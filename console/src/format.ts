@@ -1,6 +1,7 @@
 /** Formats sizes, times and counts for display. Exact values belong in a tooltip. */
 import { serverNow } from '@keelson/shared/web'
 
+const DAY_MS = 86_400_000
 const UNITS = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB']
 
 /** Three digits at most: "1.25 TiB", "40 GiB", "983 MiB". */
@@ -49,6 +50,11 @@ export const clock = (time: number) => new Date(time).toISOString().slice(11, 19
 /** With the date, for what is not of today. */
 export const formatDateTime = (time: number) =>
   new Date(time).toISOString().slice(0, 16).replace('T', ' ')
+
+/** The time of day for the last 24 hours, and otherwise also the date. */
+export function eventTime(time: number): string {
+  return serverNow() - time < DAY_MS ? clock(time) : formatDateTime(time)
+}
 
 /** "VolumeMove" as "Volume move". */
 export function humanizeName(name: string): string {

@@ -18,7 +18,7 @@ export type Tone = 'ok' | 'work' | 'warn' | 'bad' | 'off' | 'hold'
 export type StatusLabel = readonly [tone: Tone, word: string]
 
 /** By the reason of the finding. */
-const PROBLEM_LABELS: Readonly<Record<string, StatusLabel>> = {
+export const PROBLEM_LABELS: Readonly<Record<string, StatusLabel>> = {
   HostOffline: ['bad', 'Offline'],
   HostUnsound: ['bad', 'Failing part'],
   SystemDiskFull: ['bad', 'System disk full'],
@@ -46,9 +46,15 @@ const PHASES: Readonly<Record<NodePhase, StatusLabel>> = {
 }
 
 /** A node's most severe condition. */
-export function nodeState({ phase, schedulable, trouble }: NodeSummary): StatusLabel {
+export function nodeState({
+  inMaintenance,
+  phase,
+  schedulable,
+  trouble,
+}: NodeSummary): StatusLabel {
   const found = PROBLEM_LABELS[trouble]
   if (found) return found
+  if (phase === 'Online' && inMaintenance) return ['hold', 'Maintenance']
   if (phase === 'Online' && !schedulable) return ['hold', 'Cordoned']
   return PHASES[phase]
 }

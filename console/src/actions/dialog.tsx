@@ -168,7 +168,7 @@ export function ActionDialog<Row extends Managed>(props: ActionDialogProps<Row>)
             </a>
           )}
           <button type="button" class="button" onClick={onClose}>
-            {done ? 'Close' : 'Cancel'}
+            {done ? 'Close' : action.title.startsWith('Cancel') ? 'Back' : 'Cancel'}
           </button>
           {!done && dryRun?.command && <CopyCommand command={dryRun.command} look="small" />}
         </footer>
@@ -188,6 +188,11 @@ function focusField(name: string): void {
   field?.querySelector<HTMLElement>('input, select, textarea, button')?.focus()
 }
 
+/** A longer name that contains the row's, such as that of a VM's disk, does not count. */
+function namesRow(words: string, { meta }: Named): boolean {
+  return new RegExp(`(?<![\\w-])${RegExp.escape(meta.name)}(?![\\w-])`).test(words)
+}
+
 function Outcomes<Row extends Named>({
   of,
   well,
@@ -202,7 +207,7 @@ function Outcomes<Row extends Named>({
         <li key={row.meta.name}>
           <State tone={isWell ? 'ok' : 'bad'}>{isWell ? well : 'refused'}</State>
           <div>
-            {!words.includes(row.meta.name) && <b>{row.meta.name} </b>}
+            {!namesRow(words, row) && <b>{row.meta.name} </b>}
             {words}
             {lines.map((line) => (
               <p key={line} class="dim">

@@ -5,7 +5,14 @@ import {
   type ObjectMeta,
   type Router,
 } from '@keelson/shared/model'
-import { ApiCallError, CODE, callApi, getRouter, updateRouter } from '@keelson/shared/web'
+import {
+  ApiCallError,
+  CODE,
+  callApi,
+  getRouter,
+  type UpdateRouterResponse,
+  updateRouter,
+} from '@keelson/shared/web'
 import {
   cli,
   type Field,
@@ -16,6 +23,7 @@ import {
   type Values,
 } from '../forms/index.ts'
 import type { Action, Managed } from './action.ts'
+import { withEffects } from './consequences.ts'
 import { sameSpec } from './preconditions.ts'
 
 /** A floating IP, named by its address. */
@@ -64,10 +72,10 @@ async function plan({ add, remove }: FloatingIpChange) {
 }
 
 /** Plans again if another change came between the read and the write. */
-async function applyPlan(change: FloatingIpChange, dryRun: boolean): Promise<Router | undefined> {
+async function applyPlan(change: FloatingIpChange, dryRun: boolean): Promise<UpdateRouterResponse> {
   for (let attempt = 1; ; attempt++) {
     try {
-      return (await callApi(updateRouter, { ...(await plan(change)), dryRun })).router
+      return await callApi(updateRouter, { ...(await plan(change)), dryRun })
     } catch (error) {
       const isConflict = error instanceof ApiCallError && error.code === CODE.aborted
       if (!isConflict || attempt === ATTEMPTS) throw error
@@ -77,15 +85,15 @@ async function applyPlan(change: FloatingIpChange, dryRun: boolean): Promise<Rou
 
 /** Applies a change and describes its result. */
 async function changeFloatingIp(change: FloatingIpChange, dryRun: boolean): Promise<string> {
-  const router = await applyPlan(change, dryRun)
-  if (!change.add) return `no longer reaches ${change.remove.virtualMachine}`
+  const response = await applyPlan(change, dryRun)
+  if (!change.add) return withEffects(`no longer reaches ${change.remove.virtualMachine}`, response)
 
   const vm = localName(change.add.virtualMachine)
-  const assigned = router?.status.floatingAddresses.find(
+  const assigned = response.router?.status.floatingAddresses.find(
     (one) => localName(one.virtualMachine) === vm,
   )
 
-  return `${assigned?.address} reaches ${vm}`
+  return withEffects(`${assigned?.address} reaches ${vm}`, response)
 }
 
 /** The CLI command for a change. It lists all floating IPs that the router keeps. */

@@ -75,7 +75,7 @@ const END_MAINTENANCE: Action<Node> = {
   commandOf: ({ meta }) => cli('node resume', [meta.name]),
   async run({ meta }, _, dryRun) {
     await callApi(restoreNode, { name: meta.name, dryRun, ...sameResource(meta) })
-    return 'The node becomes schedulable. Its VMs migrate back once their replicas have resynced.'
+    return 'The node becomes schedulable. VMs with a replica on it migrate back once that has resynced.'
   },
 }
 

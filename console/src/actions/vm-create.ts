@@ -271,7 +271,15 @@ export const CREATE_VM: Action<Managed> = {
     if (router) await assignFloatingIp(values, true)
 
     if (needsImport(values)) {
-      if (dryRun) return `${name}: is checked and placed after ${catalog} has been downloaded`
+      // A refusal after the download would leave the image behind. An empty disk stands in for it.
+      const blank = await requestOf({
+        ...values,
+        source: 'blank',
+        size: values.size || String(MIB),
+      })
+
+      await callApi(createVirtualMachine, { ...blank, noDefaultNetwork: true, dryRun: true })
+      if (dryRun) return `${name}: is placed after ${catalog} has been downloaded`
 
       await importCatalogImage(catalog, signal)
     }

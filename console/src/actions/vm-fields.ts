@@ -37,6 +37,9 @@ export function computeFields(cpus: string, memory: string): readonly Field[] {
       kind: 'number',
       required: true,
       initial: cpus,
+      validate(count) {
+        if (Number(count) === 0) throw new Error('A VM needs at least one CPU')
+      },
       sets,
       errorPattern: /\.vcpus|quota.*cpu|cpu.*quota/i,
     },

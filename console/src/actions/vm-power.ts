@@ -8,6 +8,7 @@ import {
 } from '@keelson/shared/web'
 import { cli } from '../forms/index.ts'
 import type { Action } from './action.ts'
+import { withEffects } from './consequences.ts'
 import { sameResource, sameSpec } from './preconditions.ts'
 
 function powerAction(
@@ -33,7 +34,8 @@ function powerAction(
 
       if (runPolicy && !(spec.runPolicy === 'Manual' && isLibvirt)) {
         const request = { name, runPolicy, dryRun, ...grace, ...sameSpec(meta) }
-        return (await callApi(updateVirtualMachine, request)).warning ?? effect
+        const response = await callApi(updateVirtualMachine, request)
+        return withEffects(response.warning ?? effect, response)
       }
 
       const seenStarts = status.starts ?? 0

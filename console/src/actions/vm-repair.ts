@@ -10,7 +10,7 @@ import {
 import { cli, type Field, linesOf, shellQuote, type Values } from '../forms/index.ts'
 import type { Action } from './action.ts'
 import { importCatalogImage, useBootImageOptions } from './catalog-image.ts'
-import { withDeletedSnapshots } from './consequences.ts'
+import { withDeletedSnapshots, withEffects } from './consequences.ts'
 
 const IMAGE_FIELD: Field = {
   name: 'image',
@@ -117,8 +117,11 @@ const RESCUE: Action<VirtualMachine> = {
   run: withImport(async (vm, values, dryRun) => {
     const { image = '', keys } = values
     const request = { ...restartRequest(vm, values), image, sshKeys: linesOf(keys), dryRun }
-    await callApi(rescueVirtualMachine, request)
-    return `restarts from a temporary disk with ${image}; its own disks stay attached`
+    const response = await callApi(rescueVirtualMachine, request)
+    return withEffects(
+      `boots a temporary disk with ${image}; its own disks stay attached`,
+      response,
+    )
   }),
 }
 
@@ -132,8 +135,12 @@ const UNRESCUE: Action<VirtualMachine> = {
   commandOf: ({ meta }, { force }) =>
     cli('vm rescue disable', [meta.name], { force: force === 'yes' }),
   async run(vm, values, dryRun) {
-    await callApi(unrescueVirtualMachine, { ...restartRequest(vm, values), dryRun })
-    return 'the rescue system is shut down, and its disk is deleted'
+    const response = await callApi(unrescueVirtualMachine, {
+      ...restartRequest(vm, values),
+      dryRun,
+    })
+
+    return withEffects('the rescue system is shut down, and its disk is deleted', response)
   },
 }
 
@@ -153,7 +160,7 @@ const REINSTALL: Action<VirtualMachine> = {
   commandOf: (vm, values) => imageCommand('vm reinstall', vm, values),
   run: withImport(async (vm, values, dryRun, { requestId = '' }) => {
     const { image = '', keep, keys } = values
-    const { deletedVolumes, deletions } = await callApi(reinstallVirtualMachine, {
+    const { deletedVolumes, deletions, effects } = await callApi(reinstallVirtualMachine, {
       ...restartRequest(vm, values),
       image,
       sshKeys: linesOf(keys),
@@ -163,10 +170,8 @@ const REINSTALL: Action<VirtualMachine> = {
     })
 
     const losses = deletedVolumes.map((volume) => `volume ${volume} is deleted`)
-    return withDeletedSnapshots(
-      [`gets a new boot disk with ${image}`, ...losses].join('; '),
-      deletions,
-    )
+    const outcome = [`gets a new boot disk with ${image}`, ...losses].join('; ')
+    return withEffects(withDeletedSnapshots(outcome, deletions), { effects })
   }),
 }
 

@@ -39,6 +39,7 @@ export const SNAPSHOT_VM: Action<VirtualMachine> = {
     const { vmSnapshot } = await callApi(createVmSnapshot, {
       name,
       virtualMachine: meta.name,
+      expectedSourceUid: meta.uid,
       dryRun,
     })
 
@@ -48,6 +49,7 @@ export const SNAPSHOT_VM: Action<VirtualMachine> = {
 
 interface CloneSource {
   readonly virtualMachine: string
+  readonly expectedUid: string
   readonly snapshot?: string
 }
 
@@ -102,6 +104,7 @@ function cloneAction<Row extends Managed>(sourceOf: (row: Row) => CloneSource): 
 /** Clones the current state of a VM. */
 export const CLONE_VM: Action<VirtualMachine> = cloneAction(({ meta }) => ({
   virtualMachine: meta.name,
+  expectedUid: meta.uid,
 }))
 
 /** Actions on existing VM snapshots. */
@@ -136,8 +139,9 @@ export const VM_SNAPSHOT_ACTIONS: readonly Action<VmSnapshot>[] = [
       return withEffects(`${meta.name}: ${loss}${volumes}`, { effects })
     },
   },
-  cloneAction(({ meta, spec }: VmSnapshot) => ({
+  cloneAction(({ meta, spec, status }: VmSnapshot) => ({
     virtualMachine: spec.virtualMachine,
+    expectedUid: status.vmUid,
     snapshot: meta.name,
   })),
   { ...deleteAction('vm snapshot', deleteVmSnapshot, () => 'permanently deleted'), loses: true },

@@ -59,14 +59,12 @@ export const VM_ACTIONS: readonly Action<VirtualMachine>[] = [
         ...sameResource(meta),
       }
 
-      const { placementReport, virtualMachine, warnings } = await callApi(
-        moveVirtualMachine,
-        question,
-      )
+      const response = await callApi(moveVirtualMachine, question)
+      const { placementReport, virtualMachine, warnings } = response
 
       const target = virtualMachine?.status.targetNode || virtualMachine?.status.node
       const summary = placementReport?.summary || `from ${status.node || 'no node'} to ${target}`
-      return [summary, ...warnings].join('; ')
+      return withEffects([summary, ...warnings].join('; '), response)
     },
   },
   RESIZE_VM,
@@ -102,9 +100,12 @@ export const VM_ACTIONS: readonly Action<VirtualMachine>[] = [
         ...sameSpec(meta),
       }
 
-      const { placementReport } = await callApi(updateVirtualMachine, question)
+      const response = await callApi(updateVirtualMachine, question)
       const change = `${humanizeName(spec.runPolicy)} → ${humanizeName(runPolicy)}`
-      return [change, placementReport?.summary].filter(Boolean).join('; ')
+      return withEffects(
+        [change, response.placementReport?.summary].filter(Boolean).join('; '),
+        response,
+      )
     },
   },
   ...protectionActions('vm'),

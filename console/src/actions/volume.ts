@@ -76,7 +76,7 @@ const snapshot: Action<Volume> = {
   ],
   async run({ meta }, { end = '' }, dryRun) {
     const name = nameWith(meta.name, end)
-    await callApi(createSnapshot, { name, volume: meta.name, dryRun })
+    await callApi(createSnapshot, { name, volume: meta.name, expectedSourceUid: meta.uid, dryRun })
     return `snapshot ${name}`
   },
 }

@@ -1,6 +1,6 @@
 /** A list of events, newest first. */
 import type { Event } from '@keelson/shared/model'
-import { clock, countWithNoun, humanizeName } from '../format.ts'
+import { countWithNoun, eventTime, humanizeName } from '../format.ts'
 import { State } from './state.tsx'
 import { Subject } from './subject.tsx'
 
@@ -11,7 +11,7 @@ export function Events({ of }: { readonly of: readonly Event[] }) {
       <tbody>
         {of.map(({ actor, count = 1, message, reason, sequence, subject, time, type }) => (
           <tr key={sequence}>
-            <td class="faint">{clock(time)}</td>
+            <td class="faint nowrap">{eventTime(time)}</td>
             <td>
               <State tone={type === 'Warning' ? 'warn' : 'ok'}>{humanizeName(reason)}</State>
             </td>

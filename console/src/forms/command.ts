@@ -1,6 +1,7 @@
 /** Builds the CLI command equivalent to a form, quoted for pasting into a POSIX shell. */
 
-/** Flags by name. An array repeats its flag; false, "" and undefined omit it. */
+/** Flags by name. An array repeats its flag; false, "" and undefined omit it, so an empty
+ * value is passed as [""]. */
 export type Flags = Readonly<Record<string, string | boolean | readonly string[] | undefined>>
 
 /** One shell word. */

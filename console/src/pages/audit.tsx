@@ -5,6 +5,7 @@ import type { JSX } from 'preact'
 import { type Column, CopyCommand, QueryView, Section, State, Table } from '../components/index.ts'
 import { useQuery } from '../data/index.ts'
 import { countWithNoun } from '../format.ts'
+import { cli } from '../forms/index.ts'
 import { type HashRoute, setQuery } from '../route.ts'
 
 const OUTCOMES: readonly AuditOutcome[] = ['Succeeded', 'Denied', 'Failed']
@@ -37,8 +38,15 @@ function detailsOf({ code, count, parameters }: AuditEntry): string {
 export function Audit({ query }: HashRoute): JSX.Element {
   const outcome = OUTCOMES.find((one) => one === query.get('outcome'))
   const before = Number(query.get('before'))
+  const filters = Object.fromEntries(Object.keys(FILTERS).map((key) => [key, query.get(key) ?? '']))
+  const flags = {
+    ...filters,
+    outcome: outcome?.toLowerCase(),
+    before: before > 0 && String(before),
+  }
+
   const request = {
-    ...Object.fromEntries(Object.keys(FILTERS).map((key) => [key, query.get(key) ?? ''])),
+    ...filters,
     ...(outcome && { outcome }),
     ...(before > 0 && { beforeSequence: before }),
   }
@@ -67,7 +75,7 @@ export function Audit({ query }: HashRoute): JSX.Element {
           >
             Older
           </button>
-          <CopyCommand command="keelson audit list" />
+          <CopyCommand command={cli('audit list', [], flags)} />
         </span>
       </header>
       <div class="grid">

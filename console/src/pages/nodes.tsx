@@ -1,10 +1,13 @@
 /** All nodes as a table. */
 import { type Node, RACK_LABEL } from '@keelson/shared/model'
 import { getNode, listNodes } from '@keelson/shared/web'
+import type { JSX } from 'preact'
 import { NODE_ACTIONS } from '../actions/index.ts'
+import { State } from '../components/index.ts'
+import { useRacks } from '../data/index.ts'
 import { bytes } from '../format.ts'
 import { routeHref } from '../route.ts'
-import type { StatusLabel } from '../status-labels.ts'
+import { PROBLEM_LABELS, type StatusLabel } from '../status-labels.ts'
 import { Conditions, resourcePage } from './resource-list/index.ts'
 
 function stateOf({ spec, status }: Node): StatusLabel {
@@ -12,6 +15,13 @@ function stateOf({ spec, status }: Node): StatusLabel {
   if (status.phase === 'Pending') return ['work', 'Pending']
   if (status.maintenanceUntil !== undefined) return ['hold', 'Maintenance']
   return spec.schedulable ? ['ok', spec.witness ? 'Witness' : 'Online'] : ['hold', 'Cordoned']
+}
+
+/** What the racks page marks the node with. */
+function Problem({ of: { meta } }: { readonly of: Node }): JSX.Element {
+  const summaries = useRacks().value?.domains.flatMap(({ nodes }) => nodes)
+  const label = PROBLEM_LABELS[summaries?.find(({ name }) => name === meta.name)?.trouble ?? '']
+  return label ? <State tone={label[0]}>{label[1]}</State> : <>–</>
 }
 
 export const Nodes = resourcePage({
@@ -26,6 +36,7 @@ export const Nodes = resourcePage({
   rowOf: ({ node }) => node,
   stateOf,
   properties: [
+    ['Problem', (node) => <Problem of={node} />],
     ['Rack', ({ meta }) => meta.labels[RACK_LABEL] ?? meta.labels.rack ?? '–'],
     ['Address', ({ status }) => status.address, 'status.address'],
     [

@@ -163,6 +163,7 @@ function Explained({
           {chosen && (
             <Verdict
               of={chosen}
+              among={candidates}
               whyNot={whyNot?.verdict.node === chosen.node ? whyNot : undefined}
             />
           )}

@@ -36,7 +36,8 @@ export function Racks({ query }: HashRoute) {
         <h1>Racks</h1>
         {answer.value && (
           <span class="sub">
-            {countWithNoun(nodeCount, 'node')} in {countWithNoun(domains.length, 'rack')}
+            {countWithNoun(nodeCount, 'node')} in{' '}
+            {countWithNoun(domains.filter(({ domain }) => domain).length, 'rack')}
           </span>
         )}
         <span class="acts">

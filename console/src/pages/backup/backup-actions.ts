@@ -75,8 +75,12 @@ export const CREATE_BACKUP: Action<Managed> = {
   fieldsOf: () => [...SOURCE_FIELDS, ...backupFields('backup')],
   commandOf: (_, { app, full, name = '', target, vm, volume }) =>
     cli('backup create', [name], { app, vm, volume, target, full: Boolean(full) }),
-  async run(_, { app, full, name = '', target = '', vm = '', volume = '' }, dryRun) {
-    const source = { virtualMachine: vm, volume, ...(app && { app }) }
+  async run(
+    _,
+    { app, full, name = '', sourceUid = '', target = '', vm = '', volume = '' },
+    dryRun,
+  ) {
+    const source = { virtualMachine: vm, volume, ...(app && { app }), expectedSourceUid: sourceUid }
     const request = { name, target, ...source, full: Boolean(full), dryRun }
     const backup = (await callApi(createBackup, request)).backup!
 
@@ -91,11 +95,15 @@ export const CREATE_BACKUP: Action<Managed> = {
 }
 
 /** Backs up one given VM, app or volume. */
-export function backUpAction(kind: 'app' | 'vm' | 'volume', name: string): Action<Managed> {
+export function backUpAction(
+  kind: 'app' | 'vm' | 'volume',
+  name: string,
+  uid = '',
+): Action<Managed> {
   return {
     ...CREATE_BACKUP,
     title: 'Back up',
-    preset: { [kind]: name },
+    preset: { [kind]: name, sourceUid: uid },
     fieldsOf: () => backupFields(kind === 'app' ? appNamePrefix(name) : name),
   }
 }

@@ -1,7 +1,7 @@
 /** The dialog that restores a backup over the VM that it was taken of. */
 import type { Backup } from '@keelson/shared/model'
 import { callApi, rollbackVirtualMachine } from '@keelson/shared/web'
-import type { Action } from '../../actions/index.ts'
+import { type Action, withEffects } from '../../actions/index.ts'
 import { formatDateTime } from '../../format.ts'
 import { cli } from '../../forms/index.ts'
 
@@ -30,12 +30,17 @@ export const RESTORE_IN_PLACE: Action<Backup> = {
     // The coordinator refuses a VM that the backup is not of.
     const source = { name, expectedUid: '', backup: meta.name }
     const request = { ...source, restart: Boolean(restart), requestId, dryRun }
-    const { overwrittenVolumes, virtualMachine } = await callApi(rollbackVirtualMachine, request)
+    const { effects, overwrittenVolumes, virtualMachine } = await callApi(
+      rollbackVirtualMachine,
+      request,
+    )
     if (overwrittenVolumes.length === 0) return 'was already requested; see Tasks'
 
-    return [
+    const outcome = [
       `overwrites ${overwrittenVolumes.join(', ')} of VM ${name} with the data of ${formatDateTime(meta.createdAt)} UTC.`,
-      `The snapshot ${virtualMachine?.status.rollback?.snapshot} is taken first: roll back to it to undo the restore.`,
+      `The snapshot ${virtualMachine?.status.rollback?.snapshot} is taken first: roll back to it to undo the restore`,
     ].join(' ')
+
+    return withEffects(outcome, { effects })
   },
 }

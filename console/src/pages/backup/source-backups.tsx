@@ -50,7 +50,12 @@ function SourceBackups({
         total > SHOWN && <a href={`${routeHref('backups')}?q=${kind}:${name}`}>Show all {total}</a>
       }
       aside={
-        <ActionButtons actions={[backUpAction(kind, name)]} rows={[source]} noun={kind} small />
+        <ActionButtons
+          actions={[backUpAction(kind, name, kind === 'app' ? '' : source.meta.uid)]}
+          rows={[source]}
+          noun={kind}
+          small
+        />
       }
     >
       <QueryView of={answer}>

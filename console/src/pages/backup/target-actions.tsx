@@ -166,14 +166,14 @@ function specOf({
 }
 
 /** The command names files for the secrets, and never contains them. */
-function flagsOf(name: string, values: Values): Flags {
+function flagsOf(name: string, values: Values, current?: BackupTargetSpec): Flags {
   return {
     location: values.location?.trim(),
-    region: values.region,
+    region: values.region || (current?.region ? [''] : undefined),
     bandwidth: values.bandwidth || '0',
     'jobs-per-node': values.jobs,
     [values.readOnly ? 'read-only' : 'no-read-only']: true,
-    'credentials-file': values.secretAccessKey && 's3.env',
+    'credentials-file': (values.accessKeyId || values.secretAccessKey) && 's3.env',
     'key-file': (hasNewKey(values) || values.existingKey) && `${name}.key`,
   }
 }
@@ -225,8 +225,8 @@ export const TARGET_ACTIONS: readonly Action<BackupTarget>[] = [
       ...specFields(target?.spec),
       { ...EXISTING_KEY, placeholder: 'Unchanged', when: () => target?.status.phase !== 'Ready' },
     ],
-    commandOf: ({ meta: { name } }, values) =>
-      cli('backup-target update', [name], flagsOf(name, values)),
+    commandOf: ({ meta: { name }, spec }, values) =>
+      cli('backup-target update', [name], flagsOf(name, values, spec)),
     async run({ meta }, values, dryRun) {
       await callApi(updateBackupTarget, {
         name: meta.name,

@@ -2,15 +2,18 @@
 import type { NodeVerdict, WhyNot } from '@keelson/shared/model'
 import { Bar, Section, State, Table } from '../../components/index.ts'
 import { routeHref } from '../../route.ts'
+import { decidingFactor } from './deciding-factor.ts'
 import { ruleName, sizeShortageOf } from './rules.ts'
 
 const SHOWN = 8
 
 export function Verdict({
+  among,
   of: one,
   whyNot,
 }: {
   readonly of: NodeVerdict
+  readonly among: readonly NodeVerdict[]
   readonly whyNot: WhyNot | undefined
 }) {
   const need = sizeShortageOf(one)
@@ -39,6 +42,7 @@ export function Verdict({
             : 'Passes every rule'}
         </State>
       )}
+      {one.chosen && !one.rejectedBy && <p>{decidingFactor(one, among)}</p>}
       {need && (
         <div class="needs">
           <span>needs</span>

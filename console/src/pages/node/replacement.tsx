@@ -1,7 +1,7 @@
 /** Guides through the replacement of a disk, with the same steps as `keelson disk replace`. */
 import type { Disk, StoragePool } from '@keelson/shared/model'
 import type { ComponentChildren, JSX } from 'preact'
-import { ActionButtons } from '../../actions/index.ts'
+import { type Action, ActionButtons } from '../../actions/index.ts'
 import { Section, State } from '../../components/index.ts'
 import { countWithNoun } from '../../format.ts'
 import { useRedraw } from '../../redraw.ts'
@@ -39,6 +39,22 @@ export function useReplacement(
   return [stored ? JSON.parse(stored) : undefined, store]
 }
 
+/** Once the pool is deleted, only the guide has its settings. */
+function abandonAction({ pool }: Replacement, forget: () => void): Action<StoragePool> {
+  return {
+    title: 'Abandon',
+    target: 'the replacement',
+    done: 'abandoned',
+    method: 'CreateStoragePool',
+    isDestructive: true,
+    async run(_row, _values, dryRun) {
+      if (!dryRun) forget()
+
+      return `the settings of the deleted pool ${pool.meta.name} are forgotten, so you have to enter them again`
+    },
+  }
+}
+
 export function ReplacementGuide({ disks, of: old, onClose, pools }: Props): JSX.Element {
   const { disk, pool } = old
   const { node } = pool.spec
@@ -51,9 +67,13 @@ export function ReplacementGuide({ disks, of: old, onClose, pools }: Props): JSX
       title={`Replace ${disk.kernelName}`}
       kind="first-steps replacement"
       aside={
-        <button type="button" class="button small" onClick={onClose}>
-          {due === 'Done' ? 'Close' : 'Abandon'}
-        </button>
+        due === 'Swap' || due === 'Recreate' ? (
+          <ActionButtons actions={[abandonAction(old, onClose)]} rows={[pool]} noun="pool" small />
+        ) : (
+          <button type="button" class="button small" onClick={onClose}>
+            {due === 'Done' ? 'Close' : 'Abandon'}
+          </button>
+        )
       }
     >
       <ol>

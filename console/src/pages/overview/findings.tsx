@@ -11,7 +11,7 @@ import { CopyCommand, Glyph, QueryView, Section, Subject } from '../../component
 import { useFailureImpact, useStatus } from '../../data/index.ts'
 import { countWithNoun, duration } from '../../format.ts'
 import { routeHref } from '../../route.ts'
-import { SUBJECT_PAGES, urgencyTone } from '../../status-labels.ts'
+import { SUBJECT_PAGES, stopCount, urgencyTone } from '../../status-labels.ts'
 import { calmHeadline, headlineFindings } from './headline.ts'
 
 const SHOWN_FINDINGS = 6
@@ -20,7 +20,7 @@ const SHOWN_FINDINGS = 6
 export function StatusSummary() {
   const status = useStatus()
   const racks = useFailureImpact().value?.racks ?? []
-  const unsafe = racks.filter(({ holds }) => !holds)
+  const unsafe = racks.filter((check) => stopCount(check) > 0)
   return (
     <header class="verdict">
       <CopyCommand command="keelson cluster status" />
@@ -42,12 +42,7 @@ export function StatusSummary() {
       {unsafe.length > 0 && (
         <p>
           The loss of <a href={routeHref('capacity')}>{oneOf(unsafe)}</a> would stop up to{' '}
-          {countWithNoun(
-            Math.max(...unsafe.map(({ breakCount }) => breakCount)),
-            'volume or VM',
-            'volumes and VMs',
-          )}
-          .
+          {countWithNoun(Math.max(...unsafe.map(stopCount)), 'volume or VM', 'volumes and VMs')}.
         </p>
       )}
     </header>

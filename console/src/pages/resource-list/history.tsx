@@ -1,8 +1,7 @@
 /** The conditions and event history in a resource's detail panel. */
 import type { Condition, Event } from '@keelson/shared/model'
-import { serverNow } from '@keelson/shared/web'
 import { Section } from '../../components/index.ts'
-import { clock, formatDateTime, humanizeName } from '../../format.ts'
+import { eventTime, formatDateTime, humanizeName } from '../../format.ts'
 
 /** What is not as it should be, in the coordinator's words. */
 export function Conditions({ of }: { readonly of: readonly Condition[] }) {
@@ -22,8 +21,6 @@ export function Conditions({ of }: { readonly of: readonly Condition[] }) {
   )
 }
 
-const DAY_MS = 86_400_000
-
 /** What happened to one thing. */
 export function History({ of }: { readonly of: readonly Event[] }) {
   if (of.length === 0) return null
@@ -33,7 +30,7 @@ export function History({ of }: { readonly of: readonly Event[] }) {
         {of.map(({ message, reason, sequence, time }) => (
           <li key={sequence}>
             <time class="faint" title={formatDateTime(time)}>
-              {serverNow() - time < DAY_MS ? clock(time) : formatDateTime(time)}
+              {eventTime(time)}
             </time>{' '}
             {humanizeName(reason)}: <bdi>{message}</bdi>
           </li>

@@ -77,7 +77,7 @@ export function Topology({ query }: HashRoute): JSX.Element {
   const graph = useTopologyGraph(values)
   const command = request
     ? cli('network explain', [request.from, request.to], {
-        port: [protocol.toLowerCase(), port].filter(Boolean).join(':'),
+        port: protocol !== 'Any' && [protocol.toLowerCase(), port].filter(Boolean).join(':'),
       })
     : cli('network list', [], { tenant })
 
