@@ -1,6 +1,7 @@
 /** Works out which running VMs a request interrupts or unplugs, and which VMs it opens. */
-import { type Effect, type SecurityRule, sameData } from '@keelson/shared/model'
+import { type Effect, type SecurityGroup, type SecurityRule, sameData } from '@keelson/shared/model'
 import { interruptedPower, type StateView, type VmRecord, type Write } from '../../state/index.ts'
+import { whyInvalid } from '../across-kinds/stored-rules.ts'
 import { closedDirections, groupsOf, selectorOf } from '../common/closed-vms.ts'
 import { unpluggedDevices, vmEffect } from '../common/vm-changes.ts'
 import { isWithheld } from '../common/vm-holds.ts'
@@ -75,13 +76,21 @@ type VmInState = readonly [state: StateView, vm: VmRecord]
 function openings(before: VmInState, after: VmInState): readonly string[] {
   if (after[1].status.interfaces.every(({ portKey }) => portKey === undefined)) return []
 
+  const [oldGroups, newGroups] = [groupsOf(...before), groupsOf(...after)]
+  if (sameData([oldGroups, before[1].closed], [newGroups, after[1].closed])) return []
+
+  // What a corrupt group lets through is unknown, and that must not block its repair.
+  const isCorrupt = ({ meta }: SecurityGroup): boolean =>
+    whyInvalid(before[0], 'securityGroup', meta.name) !== undefined
+  if (oldGroups.some(isCorrupt)) return []
+
   const stillClosed = closedDirections(...after) ?? closedDirections(...before) ?? []
   return (closedDirections(...before) ?? []).flatMap((direction) => {
     const verb = direction === 'Ingress' ? 'accepts' : 'may open'
     if (!stillClosed.includes(direction)) return `${verb} any connection after this`
 
-    const [known = [], allowed = []] = [before, after].map((one) =>
-      groupsOf(...one)
+    const [known = [], allowed = []] = [oldGroups, newGroups].map((groups) =>
+      groups
         .flatMap(({ spec }) => spec.rules)
         .filter((rule) => (rule.direction === 'Egress') === (direction === 'Egress'))
         .flatMap(describeRule),
