@@ -160,6 +160,12 @@ export const COPY_RULES = {
     reinstalls: DROP,
     closedReason: RENEW,
   },
+  VirtualMachineStartOrder: {
+    order: KEEP,
+    waitForGuestAgent: KEEP,
+    delaySeconds: KEEP,
+    timeoutSeconds: KEEP,
+  },
   VolumeSpec: {
     sizeBytes: KEEP,
     storageClass: ['keep', 'keep', 'keep', 'renew'],
