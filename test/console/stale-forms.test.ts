@@ -42,6 +42,7 @@ const buttonOf = (action: string) => user.page.locator(`main button:text-is("${a
 async function submitAfter(page: string, action: string, input: Input, commands: string[]) {
   const { dialog } = user
   await user.visit(page)
+  await user.page.locator('main :is(.detail, .vm-toolbar) .actions').first().waitFor()
   if (!(await buttonOf(action).isVisible())) await user.showMore()
 
   await user.open(action, input)
