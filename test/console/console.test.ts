@@ -268,10 +268,8 @@ describe("a VM's serial console", () => {
   const name = 'seat'
 
   it('shows output, accepts input, and closes with Ctrl-]', async () => {
-    // The demo's nodes have different CPUs, and the VM migrates to the one with its other replica.
-    await demo.keelson(
-      `vm create ${name} --cpu 1 --cpu-model baseline --memory 1GiB --disk 1GiB,replicas=2`,
-    )
+    // Without a disk, it can migrate to any of the demo's nodes that has the same CPU.
+    await demo.keelson(`vm create ${name} --cpu 1 --memory 1GiB`)
     await expect
       .poll(() => demo.keelson(`vm show ${name} -o json`), { interval: 1_000 })
       .toContain('PHASE_RUNNING')
