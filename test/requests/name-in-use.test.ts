@@ -21,7 +21,7 @@ const HOLDS_DATA = /^(Backup|Image|Snapshot|VirtualMachine|VmSnapshot|Volume)$/
 /** By the API's naming rules, these never create an object. */
 const CREATES_NOTHING = /^(Delete|Report|Set|Update)[A-Z]/
 /** Without a reference to an object, these mean the same in every request. */
-const COMMON_FIELD = /Request\.(expected_uid|name|tenant)$/
+const COMMON_FIELD = /Request\.(expected_uid|expected_source_uid|name|tenant)$/
 
 const METHODS = [...descriptors().files]
   .flatMap(({ services }) => services)
