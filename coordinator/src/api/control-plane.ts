@@ -10,6 +10,8 @@ import type { Term } from './term.ts'
 const BOOT_ID_PATH = '/proc/sys/kernel/random/boot_id'
 const LOOPBACK = /^(localhost|::1|127\.[\d.]+)$/
 const RECENT_MS = 10_000
+/** An older status is not shown: members may have failed since the last call. */
+const MAX_AGE_MS = 30_000
 
 const recentStatus = new WeakMap<Term['store'], { status: StoreStatus; at: number }>()
 
@@ -25,10 +27,12 @@ export async function readControlPlane({ pipeline, store }: Term): Promise<Locat
   return locateControlPlane(pipeline.state, await store.status())
 }
 
-/** The same without waiting for a probe, except the first. For calls that are frequent. */
+/** The same for frequent calls, which wait for a probe only after a pause. */
 export async function recentControlPlane(term: Term): Promise<LocatedControlPlane> {
   const { clock, pipeline, store, whole } = term
-  const recent = recentStatus.get(store) ?? { status: await store.status(), at: clock.now() }
+  const known = recentStatus.get(store)
+  const isUsable = known !== undefined && clock.now() - known.at < MAX_AGE_MS
+  const recent = isUsable ? known : { status: await store.status(), at: clock.now() }
   recentStatus.set(store, recent)
 
   if (clock.now() - recent.at >= RECENT_MS) {
