@@ -84,8 +84,9 @@ function openings(before: VmInState, after: VmInState): readonly string[] {
     whyInvalid(before[0], 'securityGroup', meta.name) !== undefined
   if (oldGroups.some(isCorrupt)) return []
 
-  const stillClosed = closedDirections(...after) ?? closedDirections(...before) ?? []
-  return (closedDirections(...before) ?? []).flatMap((direction) => {
+  const wasClosed = closedDirections(...before) ?? []
+  const stillClosed = closedDirections(...after) ?? wasClosed
+  return wasClosed.flatMap((direction) => {
     const verb = direction === 'Ingress' ? 'accepts' : 'may open'
     if (!stillClosed.includes(direction)) return `${verb} any connection after this`
 
