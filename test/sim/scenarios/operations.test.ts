@@ -210,3 +210,23 @@ it("finishes a replica move to a diskless client's node although the peers at fi
     await until(() => !status().move)
     expect(state().operations.get(operation)!.phase).toBe('Succeeded')
   }))
+
+it('rolls a volume back only after the guest that was told to stop has let go of it', () =>
+  runScenario({}, async ({ attempt, createVm, guestsOf, isWriting, run, state, until }) => {
+    const update = { name: 'web', setLabels: {}, removeLabels: [], expectedResourceVersion: 0 }
+    await createVm('web', 1)
+    await run('CreateSnapshot', { name: 's', volume: 'web-root', labels: {} })
+    await until(() => state().snapshots.get('s')!.status.phase === 'Ready')
+
+    await run('UpdateVirtualMachine', { ...update, runPolicy: 'Halted' })
+
+    const refusal = await attempt('RollbackSnapshot', { snapshot: 's' })
+    expect(guestsOf('web')).toHaveLength(1)
+    expect(refusal?.message).toContain('VM "web" uses it')
+
+    await until(() => state().virtualMachines.get('web')!.status.node === '')
+    await run('RollbackSnapshot', { snapshot: 's' })
+    await until(() => !state().volumes.get('web-root')!.status.rollback)
+    await run('UpdateVirtualMachine', { ...update, runPolicy: 'Always' })
+    await until(() => isWriting('web'))
+  }))

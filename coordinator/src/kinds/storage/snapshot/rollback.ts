@@ -61,10 +61,14 @@ import {
 } from '../replica/volume-record.ts'
 import { deletionWait, replicaWaits } from '../replica/waits.ts'
 
-/** Starts to roll a volume back to a snapshot. Data written since the snapshot is lost. */
+/**
+ * Starts to roll a volume back to a snapshot. Data written since the snapshot is lost. `stoppedVm`
+ * is a VM whose own rollback has stopped its guest, and keeps it stopped.
+ */
 export function decideRollbackSnapshot(
   state: StateView,
   command: CommandOf<'RollbackSnapshot'>,
+  stoppedVm?: VirtualMachine,
 ): Decision {
   const { requestId = '', snapshot: name, stamp } = command
   const snapshot = findSnapshot(state, name)
@@ -83,7 +87,7 @@ export function decideRollbackSnapshot(
     return draft.decision({ name: volume.meta.name, operation: rollback.operation })
   }
 
-  refuseRollback(state, volume, snapshot)
+  refuseRollback(state, volume, snapshot, stoppedVm)
 
   const message = `rolling back to ${name}, taken ${new Date(snapshot.meta.createdAt).toISOString()}`
   const operation = startOperation(draft, 'VolumeRollback', subject, message)
@@ -295,12 +299,16 @@ export function refuseRollback(
     refuse(`it is in use on ${usingNode}`, `detach it from ${usingNode} first`)
   }
 
+  // A guest that is shutting down still has the disk open, and may be started again on it.
   const activeVm = [...state.nodeIndex.vmsOf(meta.name)]
     .filter((name) => name !== stoppingVm?.meta.name)
     .sort()
     .map((name) => state.virtualMachines.get(name)!)
-    .find((other) => other.spec.runPolicy !== 'Halted' && !isAtRest(state, other))
-  if (activeVm) refuse(`VM "${activeVm.meta.name}" uses it`, 'stop the VM first')
+    .find((other) => !isAtRest(state, other))
+  if (activeVm) {
+    const { name } = activeVm.meta
+    refuse(`VM "${name}" uses it`, `stop the VM first: keelson vm stop ${name} --wait`)
+  }
 
   // Every node has to delete its replica and create it again.
   const offline = status.replicas.find(

@@ -235,7 +235,7 @@ export function rollDisksBack(draft: Draft, vm: VirtualMachine): StepResult<Virt
   for (const { snapshot } of vmSnapshot.status.disks) {
     const stamp: Stamp = { ...draft.stamp, uid: derivedUid(draft.stamp.uid, snapshot) }
     includeDecision(draft, (state) =>
-      decideRollbackSnapshot(state, { type: 'RollbackSnapshot', snapshot, stamp }),
+      decideRollbackSnapshot(state, { type: 'RollbackSnapshot', snapshot, stamp }, vm),
     )
   }
 
