@@ -52,6 +52,24 @@ async function partAndHandOver(scenario: Scenario, source: string, target: strin
   await expectRepaired(scenario)
 }
 
+it('a diskless target owes no resync for a source that has lost power', () =>
+  runScenario({ nodes: 4 }, async (scenario) => {
+    const nodes = await createRemoteVolume(scenario, { replicas: 3 })
+    const [source, target] = [nodes[0]!, nodes.at(-1)!]
+    await startWriter(scenario, source)
+    await share(scenario, source, target)
+
+    const boot = scenario.faults.powerOff(source)
+    await scenario.wait(15_000)
+    boot()
+    await scenario.wait(5_000)
+    await scenario.run('DetachVolume', { volume: 'v', node: source })
+    await scenario.wait(30_000)
+
+    const { replication } = statusOf(scenario).replicas.find(({ node }) => node === target)!
+    expect(replication?.peers.map(({ disk }) => disk)).toEqual(['UpToDate', 'UpToDate', 'UpToDate'])
+  }))
+
 describe('when the link between two primaries fails', () => {
   it.each([3, 4, 5])('the target of %i replicas keeps every write', (replicas) =>
     runScenario({ nodes: replicas }, async (scenario) => {

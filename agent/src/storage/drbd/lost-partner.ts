@@ -16,6 +16,9 @@ export function followPartner({ config, kernel, record }: RoleInput): {
   readonly partner: Partner | undefined
   readonly unmarkedPeers: readonly number[]
 } {
+  // Only a node with a disk can resync a peer. A client's replicas reconcile among themselves.
+  if (config.disk === undefined) return { partner: undefined, unmarkedPeers: [] }
+
   const { hasSecondPrimary, primary } = config.replication
   const peers = kernel?.peers ?? []
   const recorded = record?.partner
