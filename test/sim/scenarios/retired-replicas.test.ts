@@ -43,6 +43,30 @@ describe.each([8, 9] as const)('DRBD %i', (drbd) => {
       expect(completeDisks(scenario)).toEqual([leaving])
     }))
 
+  it('keeps the volume on a replica that was removed while it booted, when the other is lost', () =>
+    runScenario({ drbd }, async (scenario) => {
+      const { faults, run, until, wait } = scenario
+      const [writer = '', leaving = ''] = await startWriter(scenario, 2)
+      const boot = faults.powerOff(leaving)
+      await wait(3_000)
+      faults.destroy(writer)
+      boot()
+
+      const reportedDisk = () =>
+        statusOf(scenario).replicas.find(({ node }) => node === leaving)?.replication?.disk
+
+      await until(() => reportedDisk() !== 'UpToDate', 1)
+      await run('RemoveReplica', { volume: 'v', node: leaving })
+      await wait(60_000)
+      await run('ConfirmNodeOff', { node: writer, why: '' })
+      await run('LoseNode', { node: writer, acceptDataLoss: true })
+      await wait(10_000)
+
+      await run('AttachVolume', { ...ATTACH, node: leaving })
+      await untilWritten(scenario)
+      expect(completeDisks(scenario)).toEqual([leaving])
+    }))
+
   it('keeps a retired replica while the writer that remains is dead, and deletes it on its return', () =>
     runScenario({ drbd }, async (scenario) => {
       const { faults, host, run, wait } = scenario

@@ -1,5 +1,11 @@
 /** Accounts for a replica whose disk is gone for good, with its node or its pool. */
-import { isDiskful, isRetired, type Replica, type Volume } from '@keelson/shared/model'
+import {
+  isDiskful,
+  isRetired,
+  type Replica,
+  type Volume,
+  wasProvisioned,
+} from '@keelson/shared/model'
 import {
   asRetired,
   dataReplicas,
@@ -96,7 +102,12 @@ function isDeletedWithoutConsent(state: StateView, name: string): boolean {
 
 /** A retired replica is the volume's data if no other has any. */
 function withLastDataReinstated(state: StateView, volume: Volume): Volume {
-  const retired = retiredReplicas(volume).find(hasSynced)
+  // One that left while its node was booting has not reported its disk, and may have every write.
+  const mayHaveData = (replica: Replica): boolean =>
+    wasProvisioned(replica) && replica.replication?.disk !== 'Inconsistent'
+
+  const candidates = retiredReplicas(volume)
+  const retired = candidates.find(hasSynced) ?? candidates.find(mayHaveData)
   if (!retired || dataReplicas(volume).some(hasSynced)) return volume
   if (dataReplicas(volume).length >= 2 && isLimitedToTwoNodes(state, volume)) return volume
   return reinstate(volume, retired)
