@@ -27,3 +27,32 @@ it('gets a grant while it reaches one replica, and loses it once both are in syn
     await expectRepaired(scenario)
     expect(statusOf(scenario).soleCopies).toMatchObject([{ node: writer, stage: 'Guarded' }])
   }))
+
+it('does not vouch for a stale replica that it reaches after the current one, before its promotion', () =>
+  runScenario({ nodes: 3 }, async (scenario) => {
+    const { faults, run, until, wait } = scenario
+    await postponeHealing(scenario)
+
+    const [ahead = '', stale = '', client = ''] = await createRemoteVolume(scenario, {
+      replicas: 2,
+    })
+
+    faults.cutLink(ahead, stale)
+    await run('AttachVolume', { ...ATTACH, node: ahead })
+    await untilWritten(scenario)
+    await run('DetachVolume', { volume: 'v', node: ahead })
+    await wait(2_000)
+
+    const reachStale = faults.cutLink(client, stale)
+    await run('AttachVolume', { ...ATTACH, node: client })
+    await until(() => statusOf(scenario).writers?.[0]?.stage === 'Attached')
+    faults.cutLink(client, ahead)
+    await wait(2_000)
+    reachStale()
+    await wait(2_000)
+    await run('DetachVolume', { volume: 'v', node: client })
+    await wait(2_000)
+
+    expect(statusOf(scenario).soleCopies?.map(({ node }) => node)).not.toEqual([stale])
+    await expectRepaired(scenario)
+  }))

@@ -20,6 +20,7 @@ import { reinstateIfNeeded } from './retirement.ts'
 import { withStatus } from './status.ts'
 import {
   confirmWriters,
+  doubtStrandedClients,
   dropIdleClients,
   endWriters,
   followAttachments,
@@ -44,6 +45,7 @@ const STEPS_ON_REPORTS: readonly Step[] = [
   endDiscard,
   separateFrozenPrimaries,
   followDualPrimary,
+  doubtStrandedClients,
   confirmWriters,
   isolateTarget,
   updateGrants,

@@ -257,6 +257,27 @@ export function afterReboot(state: StateView, volume: Volume, node: string): Vol
   return withNewEpoch(state, withWriter(volume, node, { ...writer, isUnconfirmed: true }))
 }
 
+/**
+ * Only a primary remembers which data it has read. A client that is not one, and has lost the
+ * replicas that confirmed it, would take the next one that connects for current.
+ */
+export function doubtStrandedClients(state: StateView, original: Volume): Volume {
+  let volume = original
+  for (const writer of original.status.writers ?? []) {
+    const client = findReplica(volume, writer.node)
+    if (writer.stage !== 'Attached' || writer.isUnconfirmed || !client || isDiskful(client)) {
+      continue
+    }
+    if (client.replication?.role !== 'Secondary') continue
+    if (inSyncWith(state, volume, client).length > 0) continue
+
+    volume = withWriter(volume, writer.node, { ...writer, isUnconfirmed: true })
+    volume = withNewEpoch(state, volume, writer.node)
+  }
+
+  return volume
+}
+
 /** Deletes the diskless clients that no longer write. */
 export function dropIdleClients(volume: Volume): Volume {
   const isIdleClient = (replica: Replica): boolean => {
