@@ -79,12 +79,13 @@ export function decide(state: StateView, command: Command): Decision {
   // Node reports and controller repairs concern existing resources, so quotas do not apply.
   const isRequest = stamp.actor.startsWith('user/') && command.type !== 'ReportVirtualMachine'
   const decision = isRequest
-    ? withEffects(state, withDeletions(state, decideChecked(state, command, true)))
+    ? withDeletions(state, decideChecked(state, command, true))
     : decideUnchecked(state, command)
 
   const counted = withUsageCounted(state, stamp, withVmsKeptClosed(state, decision))
   const keyed = withIdempotencyKey(state, stamp, withFormerNames(state, stamp, counted))
-  return withFloatingIpsBound(state, keyed, isRequest)
+  const bound = withFloatingIpsBound(state, keyed, isRequest)
+  return isRequest ? withEffects(state, bound) : bound
 }
 
 function decideUnchecked(state: StateView, command: Command): Decision {

@@ -7,7 +7,6 @@ import { createTrialState, type StateView, type Write } from '../../state/index.
 import { scheduleCheck } from '../backups/schedule/convergence.ts'
 import type { Decision } from '../common/command.ts'
 import type { ConvergenceCheck, Divergence } from '../common/convergence.ts'
-import { withFloatingIpsBound } from '../networks/floating-ip/binding.ts'
 import { floatingIpCheck } from '../networks/floating-ip/convergence.ts'
 import { networkCheck } from '../networks/network/convergence.ts'
 import { reservedIpsBehind } from '../networks/network/reserved-ips.ts'
@@ -28,7 +27,7 @@ export function withEffects(state: StateView, decision: Decision): Decision {
   if (relevant.length + vms.length === 0) return decision
 
   const after = createTrialState(state)
-  after.apply(withFloatingIpsBound(state, decision, true).writes, state.revision + 1)
+  after.apply(writes, state.revision + 1)
 
   const change: Change = [state, after]
   const routers = inEither(change, (one) => relevant.flatMap((write) => routersOf(one, write)))
