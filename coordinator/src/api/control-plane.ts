@@ -13,7 +13,7 @@ const RECENT_MS = 10_000
 /** An older status is not shown: members may have failed since the last call. */
 const MAX_AGE_MS = 30_000
 
-const recentStatus = new WeakMap<Term['store'], { status: StoreStatus; at: number }>()
+const recentStatus = new WeakMap<Term['store'], { plane: LocatedControlPlane; at: number }>()
 
 /** The control plane, with the lists that the cluster status shows. */
 export interface LocatedControlPlane extends ControlPlane {
@@ -30,22 +30,25 @@ export async function readControlPlane({ pipeline, store }: Term): Promise<Locat
 /** The same for frequent calls, which wait for a probe only after a pause. */
 export async function recentControlPlane(term: Term): Promise<LocatedControlPlane> {
   const { clock, pipeline, store, whole } = term
+  const probe = async (): Promise<LocatedControlPlane> =>
+    locateControlPlane(whole ?? pipeline.state, await store.status())
+
   const known = recentStatus.get(store)
   const isUsable = known !== undefined && clock.now() - known.at < MAX_AGE_MS
-  const recent = isUsable ? known : { status: await store.status(), at: clock.now() }
+  const recent = isUsable ? known : { plane: await probe(), at: clock.now() }
   recentStatus.set(store, recent)
 
   if (clock.now() - recent.at >= RECENT_MS) {
     recent.at = clock.now()
 
     // A store that fails ends the term, which reports the cause.
-    store.status().then(
-      (status) => Object.assign(recent, { status }),
+    probe().then(
+      (plane) => Object.assign(recent, { plane }),
       () => undefined,
     )
   }
 
-  return locateControlPlane(whole ?? pipeline.state, recent.status)
+  return recent.plane
 }
 
 /** Locates the members of a status that was already read. */
@@ -105,13 +108,16 @@ export function locateControlPlane(
   }
 }
 
+let bootId: string | undefined
+
 /** The boot ID of this server; empty if unknown. */
 export function readBootId(): string {
-  return existsSync(BOOT_ID_PATH) ? readFileSync(BOOT_ID_PATH, 'utf8').trim() : ''
+  bootId ??= existsSync(BOOT_ID_PATH) ? readFileSync(BOOT_ID_PATH, 'utf8').trim() : ''
+  return bootId
 }
 
-function nodeWithBootId(state: StateView, bootId: string | undefined): string | undefined {
-  return bootId ? onlyNode(state, ({ status }) => status.bootId === bootId) : undefined
+function nodeWithBootId(state: StateView, id: string | undefined): string | undefined {
+  return id ? onlyNode(state, ({ status }) => status.bootId === id) : undefined
 }
 
 /** The node with one of these host names or IP addresses. */
