@@ -11,6 +11,7 @@ import {
   estimateDrainTime,
   nodes,
 } from '../../kinds/index.ts'
+import { readCopyLimit } from '../copy-limit.ts'
 import { authorizeMutation } from '../mutation.ts'
 import { type CachedPlan, createPlanCache, type PlanCache } from '../plan-cache.ts'
 import { presentDrain } from '../present.ts'
@@ -32,7 +33,7 @@ export function drainHandlers(
       const { submit, term } = authorizeMutation(current, context)
       const { now, uid } = term.admission.stamp('reader')
       const approved = planId === undefined ? undefined : findDrain(drains, name, planId, now)
-      const bandwidth = int64.read(bandwidthBytesPerSecond ?? 0n, 'bandwidth_bytes_per_second')
+      const bandwidth = readCopyLimit(bandwidthBytesPerSecond, 'bandwidth_bytes_per_second')
       const pace = { concurrency, bandwidthBytesPerSecond: bandwidth }
       const mode = modeOf(request, approved)
       const drain = { node: name, dryRun, busy: await busyVolumes(term, name), ...pace, ...mode }

@@ -125,6 +125,15 @@ export function checkLimits(limits: RebalanceLimits): void {
       refuseInvalid(`bandwidth of a window is ${bandwidth}, it must be a non-negative integer`)
     }
   }
+
+  for (const one of [limits, ...windows]) checkCopyLimit(one.bandwidthBytesPerSecond)
+}
+
+/** Raises INVALID_ARGUMENT for a limit that DRBD would exceed. 0 is no limit. */
+export function checkCopyLimit(bytesPerSecond: number): void {
+  if (bytesPerSecond > 0 && bytesPerSecond < 2 ** 20) {
+    refuseInvalid('the bandwidth limit must be at least 1 MiB per second')
+  }
 }
 
 function checkPercent(name: string, value: number | undefined, min: number, max: number): void {

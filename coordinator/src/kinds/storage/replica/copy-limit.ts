@@ -2,8 +2,8 @@
 import type { DesiredTransfer, Move, Volume } from '@keelson/shared/model'
 import { createSelection, type RebalanceRecord, type StateView } from '../../../state/index.ts'
 
-/** The lowest rate that DRBD accepts. */
-const SLOWEST_BYTES_PER_SECOND = 250 * 1024
+/** DRBD requests at least 64 KiB ten times a second, whatever its limit. */
+const SLOWEST_BYTES_PER_SECOND = 640 * 1024
 
 /** The moves that have started and not ended. */
 export function runningMoves({ moves, plan }: RebalanceRecord): readonly Move[] {
@@ -12,13 +12,19 @@ export function runningMoves({ moves, plan }: RebalanceRecord): readonly Move[] 
 
 /** The rate at which a node may resync its replica; undefined for no limit. */
 export function resyncLimitOf(state: StateView, volume: Volume, node: string): number | undefined {
-  return volume.status.move?.toNode === node ? copyLimitOf(state, volume) : undefined
+  return volume.status.move?.toNode === node ? copyLimitsOf(state, volume)?.resync : undefined
 }
 
 /** The transfer of a volume's move, with the limit of the plan that the move belongs to. */
 export function limitedTransfer(state: StateView, volume: Volume): DesiredTransfer {
-  const bytesPerSecond = copyLimitOf(state, volume)
+  const bytesPerSecond = copyLimitsOf(state, volume)?.transfer
   return { ...volume.status.move!.transfer!, ...(bytesPerSecond && { bytesPerSecond }) }
+}
+
+/** In bytes per second. */
+interface CopyLimits {
+  readonly resync: number
+  readonly transfer: number
 }
 
 const limited = createSelection(
@@ -26,7 +32,7 @@ const limited = createSelection(
     record.copyBytesPerSecond !== undefined && runningMoves(record).length > 0,
 )
 
-function copyLimitOf(state: StateView, { meta, status }: Volume): number | undefined {
+function copyLimitsOf(state: StateView, { meta, status }: Volume): CopyLimits | undefined {
   const { followsVm, offline, toNode, transfer } = status.move!
   const subjects = [`volume/${meta.name}`, `vm/${followsVm}`]
   const rate = limited(state.rebalances).find((record) =>
@@ -35,6 +41,7 @@ function copyLimitOf(state: StateView, { meta, status }: Volume): number | undef
   if (rate === undefined) return undefined
 
   // Snapshots are transferred while DRBD syncs the replica.
-  const streams = transfer && !offline && toNode !== '' ? 2 : 1
-  return Math.max(SLOWEST_BYTES_PER_SECOND, Math.floor(rate / streams))
+  const isShared = transfer && !offline && toNode !== ''
+  const resync = Math.max(SLOWEST_BYTES_PER_SECOND, isShared ? Math.floor(rate / 2) : rate)
+  return { resync, transfer: isShared && rate > resync ? rate - resync : rate }
 }
