@@ -614,6 +614,20 @@ describe('a writer without a replica', () => {
     expect([desiredOn(cluster, 'f'), soleCopiesOf(cluster)]).toEqual([undefined, []])
   })
 
+  it('is no sole copy of its own while its disk is missing', async () => {
+    const cluster = await withReplicas(2, ...REMOTE_ACCESS, ATTACH)
+    powerOff(cluster, 'b', 'aa')
+    await cluster.script('volume detach v')
+    report(cluster, 'a', { without: 'b' })
+
+    await cluster.script('volume attach v --node f')
+    await cluster.script('replica add v --node f')
+    report(cluster, 'a', { without: 'b' })
+    report(cluster, 'f', { without: 'b', disk: 'Diskless' })
+
+    expect([writersOf(cluster), soleCopiesOf(cluster)]).toEqual([['f Waiting'], ['a Guarded']])
+  })
+
   it('names the replica that has its writes when it detaches', async () => {
     const cluster = await remoteOnF(2)
     powerOff(cluster, 'a', 'bf')

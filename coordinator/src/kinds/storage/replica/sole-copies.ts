@@ -51,7 +51,9 @@ export function withoutSoleCopy(volume: Volume, node: string): Volume {
 
 /** A new entry for the replica's node. */
 export function soleCopyOn(replica: Replica, stage: SoleCopyStage, now: number): SoleCopy {
-  const hasData = isDiskful(replica) && !hasLostDisk(replica)
+  // A secondary whose disk has failed is confirmed on its peers' data, and is no holder itself.
+  const hasDisk = isDiskful(replica) && replica.replication?.disk !== 'Diskless'
+  const hasData = hasDisk && !hasLostDisk(replica)
   return { node: replica.node, grantedAt: now, stage, ...(!hasData && { remote: true }) }
 }
 

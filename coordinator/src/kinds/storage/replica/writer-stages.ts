@@ -238,7 +238,9 @@ function readsCurrentData(state: StateView, volume: Volume, replica: Replica): b
 
   // Local access promotes no replica on its peers' data. A running primary keeps its guest. With an
   // incomplete disk, DRBD would also read from a stale peer that is connected beside a current one.
-  const needsOwnData = hasLocalAccess(state, volume) || replica.replication?.disk !== 'Diskless'
+  // A replica that is being created reports no disk either, but is about to attach an empty one.
+  const hasFailedDisk = replica.replication?.disk === 'Diskless' && replica.phase !== 'Pending'
+  const needsOwnData = hasLocalAccess(state, volume) || !hasFailedDisk
   if (!own && !isPrimary && isDiskful(replica) && needsOwnData) return false
 
   return (own ? [own] : sources).some((source) => isCurrent(state, judged, source))
@@ -265,9 +267,8 @@ export function doubtStrandedClients(state: StateView, original: Volume): Volume
   let volume = original
   for (const writer of original.status.writers ?? []) {
     const client = findReplica(volume, writer.node)
-    if (writer.stage !== 'Attached' || writer.isUnconfirmed || !client || isDiskful(client)) {
-      continue
-    }
+    if (writer.stage !== 'Attached' || writer.isUnconfirmed || !client) continue
+    if (isDiskful(client) && !findSoleCopy(volume, writer.node)?.remote) continue
     if (client.replication?.role !== 'Secondary') continue
     if (inSyncWith(state, volume, client).length > 0) continue
 
