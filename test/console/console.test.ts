@@ -319,6 +319,9 @@ describe('with only a keyboard, a user', () => {
     await page.keyboard.press('Control+k')
     await page.getByRole('combobox', { name: 'Find' }).fill('events')
     await page.getByRole('option', { name: /^events/ }).waitFor()
+
+    // The Events page comes before the volume of that name.
+    await page.keyboard.press('ArrowDown')
     await page.keyboard.press('Enter')
     await expect.poll(() => page.url()).toContain('/volumes/events')
     await page.keyboard.press('Escape')

@@ -4,6 +4,7 @@ import type { Locator } from 'playwright-core'
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest'
 import { type Cluster, startCluster } from '../manifests/cluster.ts'
 import { answered, startBrowser } from './browser.ts'
+import { dryRunCopied } from './copied-command.ts'
 import { PHONE, signIn, type User, visibleText } from './user.ts'
 
 const MARKUP = '<b>Shop</b> front'
@@ -17,7 +18,7 @@ const shows = (text: string | RegExp, within: Locator = user.page.locator('main'
 
 /** Submits the open form, after a dry run of the command that it offers. */
 async function submit(): Promise<string> {
-  await cluster.ok(`${(await user.command()).replace('keelson ', '')} --dry-run`)
+  await dryRunCopied(cluster, await user.command())
   return user.submit()
 }
 

@@ -1,14 +1,24 @@
 /** Opens every form on the page of each kind of resource, whichever forms that page has. */
 
 import { execFileSync } from 'node:child_process'
+import { writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
 import type { Browser } from 'playwright-core'
 import { afterAll, beforeAll, expect, it, vi } from 'vitest'
 import { type Cluster, startCluster } from '../manifests/cluster.ts'
 import { until } from '../programs/index.ts'
 import { startBrowser } from './browser.ts'
+import { dryRunCopied } from './copied-command.ts'
 import { type Input, signIn, type User, visibleText } from './user.ts'
 
 const decided = vi.hoisted(() => ({ writes: [] as readonly unknown[], changes: [] as string[] }))
+
+// Another test file may have loaded the original in this worker, and the next one needs it too.
+vi.hoisted(() => vi.resetModules())
+afterAll(() => {
+  vi.doUnmock('../../coordinator/src/kinds/every-decision/decide.ts')
+  vi.resetModules()
+})
 
 // Records what the last request of the user "root" would write, at one time and with one new UID.
 vi.mock('../../coordinator/src/kinds/every-decision/decide.ts', async (importOriginal) => {
@@ -30,6 +40,8 @@ vi.mock('../../coordinator/src/kinds/every-decision/decide.ts', async (importOri
   return { ...original, decide }
 })
 
+const PUBLIC_KEY = `ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAI${'A'.repeat(43)}`
+
 /** The noun, its page and the flags that create one. */
 const RESOURCES = [
   ['vm', 'machines', '--cpu 1 --memory 1GiB --volume system --network lan'],
@@ -45,6 +57,14 @@ const RESOURCES = [
   ],
   ['schedule', 'schedules', '--action snapshot --cron @hourly --keep-last 6'],
   ['tenant', 'tenants', '--cpu 8'],
+  ['image', 'images', `--from http://127.0.0.1/os --sha256 ${'a'.repeat(64)}`],
+  ['backup', 'backups', '--volume extra --target nas'],
+  ['backup-target', 'backup-targets', '--location /mnt/twin --key-file nas.key'],
+  ['floating-ip', 'floating-ips', '--network public'],
+  ['notification-target', 'notifications', '--url http://127.0.0.1:1/'],
+  ['ssh-key', 'ssh-keys', '--from key.pub'],
+  ['pool', 'pools', '--node sim-a-01 --kind FILE_THIN --path /twin'],
+  ['bridge', 'bridges', '--node sim-a-01 --datapath userspace'],
 ] as const
 
 /** What a form needs before it changes anything, by noun and title. */
@@ -52,7 +72,6 @@ const INPUT: Readonly<Record<string, Input>> = {
   'vm: Resize': { 'Virtual CPUs': '2' },
   'vm: Edit description': { Description: 'shop' },
   'vm: Start order': { Order: '2' },
-  'vm: Edit labels': { Labels: 'tier=db' },
   'vm: Reset password': { 'New password': 'secret' },
   'vm: Rescue': { Image: 'os' },
   'vm: Reinstall': { Image: 'os' },
@@ -68,6 +87,11 @@ const INPUT: Readonly<Record<string, Input>> = {
   'router: Edit': { 'spare (10.2.0.0/24)': false, 'other (10.3.0.0/24)': true },
   'security-group: Edit': { Ports: '80' },
   'load-balancer: Edit': { 'Backend port': '8080' },
+  'pool: Set overcommit': { 'Overcommit ratio': '2' },
+  'backup-target: Edit': { 'Read-only': true },
+  'bridge: Edit': { MTU: '1400' },
+  'floating-ip: Assign': { VM: 'web' },
+  'ssh-key: Edit': { 'Public key': `${PUBLIC_KEY} laptop` },
   'tenant: Change quota': { 'Virtual CPUs': '4' },
 }
 
@@ -79,8 +103,17 @@ const LEFT_OUT = [
   'volume: Create image',
   'tenant: Download kubeconfig',
   // They change another resource than the page's.
+  'image: New VM',
   'vm: Grow',
   'vm: Reserve floating IP',
+]
+
+/** Their methods have no dry run, so only `commands.test.ts` checks their commands. */
+const WITHOUT_DRY_RUN = [
+  'backup: Verify',
+  'backup-target: Scan',
+  'backup-target: Take over',
+  'notification-target: Test',
 ]
 
 let cluster: Cluster
@@ -106,6 +139,9 @@ beforeAll(async () => {
   await cluster.ok('network create other --subnet 10.3.0.0/24')
   await cluster.ok('backup-target create nas --location /mnt/backups --save-key nas.key')
   await cluster.ok('router create edge --network lan')
+  await cluster.ok('network create public --subnet 192.0.2.0/24 --physical public --bridge bond0')
+  await cluster.ok('vm create web --cpu 1 --memory 1GiB --network lan')
+  writeFileSync(join(dirname(cluster.config), 'key.pub'), PUBLIC_KEY)
 
   const { url } = JSON.parse(await cluster.ok('console -o json'))
   token = JSON.parse(
@@ -122,12 +158,16 @@ afterAll(async () => {
 
 const buttons = () =>
   user.page.locator(
-    'main :is(.detail, .vm-toolbar, .vm-page) button:text-matches("…$"):not([aria-disabled=true])',
+    'main :is(.detail, .vm-toolbar, .vm-page, tr:has(.name:text-is("twin")) .row-actions) button:text-matches("…$"):not([aria-disabled=true])',
   )
 
-async function show(page: string): Promise<void> {
+/** These belong to a node. */
+const idOf = (noun: string): string =>
+  ['pool', 'bridge'].includes(noun) ? 'sim-a-01/twin' : 'twin'
+
+async function show(page: string, id: string): Promise<void> {
   await user.visit('overview')
-  await user.visit(`${page}/twin`)
+  await user.visit(`${page}/${encodeURIComponent(id)}`)
   await buttons().first().waitFor()
 
   const more = user.page.getByRole('button', { name: 'More', exact: true })
@@ -147,14 +187,8 @@ function lastWrites(): unknown {
 
 /** What the first of the copied commands would write, after a shell has parsed it. */
 async function writesOf(command: string): Promise<unknown> {
-  const script = `keelson() { printf '%s\\0' "$*" "$(cat)"; }\n${command}`
-  const [line, manifest] = execFileSync('sh', ['-c', script], {
-    encoding: 'utf8',
-    input: '',
-  }).split('\0')
-
   decided.writes = []
-  await cluster.ok(`${manifest ? 'apply' : line} --dry-run`, manifest, token)
+  await dryRunCopied(cluster, command, token)
   return lastWrites()
 }
 
@@ -164,7 +198,9 @@ const create = (command: string) =>
 
 async function submit(): Promise<string> {
   const confirmation = user.dialog.locator('.confirm input')
-  if (await confirmation.isVisible()) await confirmation.fill('twin')
+  if (await confirmation.isVisible()) {
+    await confirmation.fill(await user.dialog.locator('.confirm b').innerText())
+  }
 
   await user.dialog.locator('[type=submit]').click()
 
@@ -180,21 +216,23 @@ it.each(RESOURCES)(
   'each form of a %s copies a command with the same result, and leaves a namesake alone',
   async (noun, page, flags) => {
     await create(`${noun} create twin ${flags}`)
-    await show(page)
+    await show(page, idOf(noun))
 
     for (const title of await buttons().allInnerTexts()) {
       const name = `${noun}: ${title.slice(0, -1)}`
       if (LEFT_OUT.includes(name)) continue
 
-      await show(page)
+      await show(page, idOf(noun))
       decided.writes = []
       await buttons().getByText(title, { exact: true }).first().click()
-      await user.fill(INPUT[name] ?? {})
+      await user.fill(INPUT[name] ?? (title === 'Edit labels…' ? { Labels: 'tier=db' } : {}))
 
       const command = await user.command()
       const ofForm = lastWrites()
-      expect.soft(ofForm, name).not.toEqual([])
-      expect.soft(await writesOf(command), `${name}: ${command}`).toEqual(ofForm)
+      if (!WITHOUT_DRY_RUN.includes(name)) {
+        expect.soft(ofForm, name).not.toEqual([])
+        expect.soft(await writesOf(command), `${name}: ${command}`).toEqual(ofForm)
+      }
 
       await cluster.ok(`${noun} delete twin`)
       await create(`${noun} create twin ${flags}`)

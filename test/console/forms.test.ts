@@ -8,6 +8,7 @@ import type { Browser, Locator, Page } from 'playwright-core'
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest'
 import { type Cluster, startCluster } from '../manifests/cluster.ts'
 import { newVisitor, startBrowser } from './browser.ts'
+import { dryRunCopied } from './copied-command.ts'
 import { press } from './keyboard.ts'
 import { type Input, signIn, type User, visibleText } from './user.ts'
 
@@ -47,18 +48,11 @@ afterAll(async () => {
 
 /** Submits the open form, and checks its copied command after a shell has parsed it. */
 async function submit(confirmation?: string): Promise<void> {
-  const script = `keelson() { printf '%s\\0' "$*" "$(cat)"; }\n${await user.command()}`
-  const [line, manifest] = execFileSync('sh', ['-c', script], {
-    encoding: 'utf8',
-    input: '',
-  }).split('\0')
-
-  const check = (command: string) => cluster.ok(command, manifest, token)
-  await check(`${manifest ? 'apply' : line} --dry-run`)
+  const { input, line } = await dryRunCopied(cluster, await user.command(), token)
   await user.submit(confirmation)
 
   // `diff` fails if the manifest differs from what the form has stored.
-  if (manifest) await check('diff')
+  if (line === 'apply') await cluster.ok('diff', input, token)
 }
 
 async function act(action: string, input?: Input, within?: Locator): Promise<void> {

@@ -4,6 +4,7 @@ import type { Browser } from 'playwright-core'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { type Cluster, startCluster } from '../manifests/cluster.ts'
 import { startBrowser } from './browser.ts'
+import { dryRunCopied } from './copied-command.ts'
 import { signIn, type User, visibleText } from './user.ts'
 
 let cluster: Cluster
@@ -65,7 +66,7 @@ it('reserves and assigns a floating IP', async () => {
 it('suspends and resumes a tenant', async () => {
   await admin.visit('tenants/shop')
   await admin.open('Suspend', { Reason: 'unpaid', 'Shut down its VMs': true })
-  await cluster.ok(`${(await admin.command()).replace('keelson ', '')} --dry-run`)
+  await dryRunCopied(cluster, await admin.command())
   await admin.submit()
   await shows('its VMs are stopped: unpaid')
   await admin.audit('suspended-tenant')

@@ -3,6 +3,7 @@ import { execFileSync } from 'node:child_process'
 import { expect, it, onTestFinished } from 'vitest'
 import { startCluster } from '../manifests/cluster.ts'
 import { startBrowser } from './browser.ts'
+import { dryRunCopied } from './copied-command.ts'
 import { signIn, visibleText } from './user.ts'
 
 it('moves a disk to another pool, and then with its VM to another node', async () => {
@@ -30,7 +31,7 @@ it('moves a disk to another pool, and then with its VM to another node', async (
   const admin = await signIn(browser, url, token)
 
   async function submitAndExpect(node: string): Promise<void> {
-    await cluster.ok(`${(await admin.command()).replace('keelson ', '')} --dry-run`)
+    await dryRunCopied(cluster, await admin.command())
     await admin.submit()
     await expect
       .poll(() => cluster.ok('operation list'), { interval: 500 })

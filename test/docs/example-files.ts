@@ -24,6 +24,7 @@ const FILES: ExampleFiles = {
   'volumes/data.yaml': MANIFEST,
   'classes.yaml': 'storageClass: { meta: { name: fast }, spec: { replicas: 2 } }',
   'flavors.yaml': 'small: 2cpu,4GiB',
+  'request.json': '{ "name": "scratch", "spec": { "sizeBytes": 1048576 } }',
   'policy.yaml': 'guarantees: []',
 
   'base.yaml': PROFILE.replace('rack-a', 'base'),

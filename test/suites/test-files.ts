@@ -34,7 +34,7 @@ const RULES = [
   { part: 'fencing', path: /^test\/fencing\// },
   { part: 'packages', path: /^test\/package\/(debian|npm)\./ },
   { part: 'etcd network faults', path: /^test\/chaos\/bad-network\./ },
-  { part: 'browser', path: /^console\/|^test\/console\/lists\./ },
+  { part: 'browser', path: /^console\/|^test\/console\/(lists|commands)\./ },
   { part: 'console', path: /^test\/console\// },
   { part: 'programs', path: /^test\// },
 ] as const satisfies readonly Rule[]

@@ -266,6 +266,12 @@ export const nouns: readonly Noun[] = [
     load: async () => (await import('./login/index.ts')).whoami,
   },
   {
+    name: 'api',
+    summary: 'call a method of the API',
+    heading: 'Client:',
+    load: async () => (await import('./api/index.ts')).apiVerb,
+  },
+  {
     name: 'completion',
     summary: 'print a completion script for bash, zsh or fish',
     heading: 'Client:',

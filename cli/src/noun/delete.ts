@@ -81,7 +81,7 @@ async function begin<R extends ResourceName>(
   const viewOf = (last: object) => {
     const outcome = { dryRun, gone: waits || isGone || wait === undefined }
     const view = deletionView(subject, responseToJson(remove, { ...answer, ...last }), outcome)
-    return removal.view?.(view, answer) ?? view
+    return removal.view?.(view, answer, values) ?? view
   }
 
   if (!waits || marked === undefined) return viewOf({})

@@ -89,7 +89,7 @@ export interface DeleteOverrides {
   isGone?(values: Values): boolean
   /** The outcome with what else went. */
   // biome-ignore lint/suspicious/noExplicitAny: each resource has an answer of its own.
-  view?(outcome: View, answer: any): View
+  view?(outcome: View, answer: any, values: Values): View
 }
 
 /** How a manifest creates and updates the resource. */

@@ -6,6 +6,7 @@ import type { KubernetesObject } from '@keelson/shared/model'
 import type { ComponentType } from 'preact'
 import type { Named } from '../data/index.ts'
 import type { Field, Values } from '../forms/index.ts'
+import type { Requests } from './requests.ts'
 
 export type { Field, Values }
 
@@ -19,7 +20,7 @@ export interface Managed extends Named {
 }
 
 /** Connects a running action to its dialog. */
-export interface RunContext {
+export interface DialogContext {
   /** Aborted when the dialog closes. */
   readonly signal: AbortSignal
   /** The same for every attempt from one dialog, so that a retry does not act twice. */
@@ -29,6 +30,9 @@ export interface RunContext {
   /** Shows a secret that cannot be read again, such as a new token. */
   readonly onSecret?: (secret: string) => void
 }
+
+/** What an action runs with. */
+export type RunContext = DialogContext & Requests
 
 /** Something that can be done to one thing, or to many. */
 export interface Action<Row extends Named> {
@@ -57,12 +61,10 @@ export interface Action<Row extends Named> {
   readonly note?: ComponentType<{ readonly values: Values }>
   /** Uses a wider dialog. */
   readonly isWide?: true
-  /** The equivalent CLI command. Called only after a successful dry run. */
-  readonly commandOf?: (row: Row, values: Values) => string | Promise<string>
   /** Kind and name, such as "volume/data", of what there is after it. */
   readonly makes?: (values: Values) => string
   /** Does it, or says what would happen; raises `Refusal`. */
-  readonly run: (row: Row, values: Values, dryRun: boolean, context: RunContext) => Promise<string>
+  readonly run: (row: Row, values: Values, context: RunContext) => Promise<string>
 }
 
 /** What became of one thing. */
@@ -70,8 +72,10 @@ export interface Outcome<Row> {
   readonly row: Row
   readonly isWell: boolean
   readonly words: string
-  /** What helps. */
+  /** Its effects on other resources, or for a refusal what helps. */
   readonly lines: readonly string[]
+  /** The CLI commands that send the same requests. */
+  readonly commands: readonly string[]
 }
 
 /** Whether the action's buttons are marked as dangerous. */

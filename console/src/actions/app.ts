@@ -1,25 +1,16 @@
 /** Actions on managed apps. Each is first tried as a dry run on the Kubernetes API server. */
 
 import { type App, type AppKind, namespaceOfTenant } from '@keelson/shared/model'
-import { applyApp, callApi, deleteApp } from '@keelson/shared/web'
+import { applyApp, deleteApp } from '@keelson/shared/web'
 import { countWithNoun } from '../format.ts'
-import { shellQuote, withJsonInput } from '../forms/index.ts'
 import type { Action } from './action.ts'
 import { applyFormToSpec, fieldsOfSchema } from './app-form.ts'
 import { sameResource, sameSpec } from './preconditions.ts'
-
-const APPS_GROUP = 'apps.cozystack.io'
 
 /** How an app is called in requests. */
 export function appRequestFields({ meta }: Pick<App, 'meta'>) {
   const { kind = '', name = meta.name, namespace = '' } = meta.kubernetes ?? {}
   return { kind, name, namespace }
-}
-
-function kubectl(verb: string, app: App): string {
-  const { kind, name, namespace } = appRequestFields(app)
-  const resource = `${kind.toLowerCase()}.${APPS_GROUP}`
-  return ['kubectl', verb, resource, name, '--namespace', namespace].map(shellQuote).join(' ')
 }
 
 const taken = (what: string, warnings: readonly string[]) =>
@@ -44,14 +35,7 @@ export function createAppAction(
     ],
     makes: ({ '/name': name, '/tenant': owner = '' }) =>
       `app/${namespaceOfTenant(owner)}/${kind.kind}/${name}`,
-    commandOf: (_, values) =>
-      withJsonInput('kubectl create -f -', {
-        apiVersion: `${APPS_GROUP}/v1alpha1`,
-        kind: kind.kind,
-        metadata: { name: values['/name'], namespace: namespaceOfTenant(values['/tenant'] ?? '') },
-        spec: applyFormToSpec(schema, {}, values),
-      }),
-    async run(_, values, dryRun) {
+    async run(_, values, { send }) {
       const { '/name': name = '', '/tenant': owner = '' } = values
       const spec = JSON.stringify(applyFormToSpec(schema, {}, values))
       const namespace = namespaceOfTenant(owner)
@@ -60,12 +44,11 @@ export function createAppAction(
         name,
         namespace,
         spec,
-        dryRun,
         expectedUid: '',
         expectedGeneration: 0,
       }
 
-      return taken(`${kind.kind} ${name}`, (await callApi(applyApp, order)).warnings)
+      return taken(`${kind.kind} ${name}`, (await send(applyApp, order)).warnings)
     },
   }
 }
@@ -80,15 +63,10 @@ export function editAppAction(kind: AppKind): Action<App> {
     isForOne: true,
     fieldsOf: ([app]) => fieldsOfSchema(schema, JSON.parse(app?.spec || '{}')),
     // The spec may contain passwords, so it is not an argument.
-    commandOf: (app, values) =>
-      withJsonInput(`${kubectl('patch', app)} --type json --patch-file /dev/stdin`, [
-        { op: 'test', path: '/metadata/generation', value: app.meta.generation },
-        { op: 'add', path: '/spec', value: applyFormToSpec(schema, JSON.parse(app.spec), values) },
-      ]),
-    async run(app, values, dryRun) {
+    async run(app, values, { send }) {
       const spec = JSON.stringify(applyFormToSpec(schema, JSON.parse(app.spec), values))
-      const change = { ...appRequestFields(app), spec, dryRun, ...sameSpec(app.meta) }
-      return taken(app.meta.name, (await callApi(applyApp, change)).warnings)
+      const change = { ...appRequestFields(app), spec, ...sameSpec(app.meta) }
+      return taken(app.meta.name, (await send(applyApp, change)).warnings)
     },
   }
 }
@@ -99,11 +77,9 @@ export const DELETE_APP: Action<App> = {
   done: 'is deleted',
   method: 'DeleteApp',
   loses: true,
-  commandOf: (app) => kubectl('delete', app),
-  async run(row, _, dryRun) {
-    const { app } = await callApi(deleteApp, {
+  async run(row, _, { send }) {
+    const { app } = await send(deleteApp, {
       ...appRequestFields(row),
-      dryRun,
       ...sameResource(row.meta),
     })
 

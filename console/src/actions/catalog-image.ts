@@ -3,6 +3,7 @@ import { IMAGE_CATALOG } from '@keelson/shared/image-catalog'
 import { type Image, localName } from '@keelson/shared/model'
 import { ApiCallError, callApi, createImage, getImage } from '@keelson/shared/web'
 import { type UseOptions, useImageOptions } from '../forms/index.ts'
+import type { RunContext } from './action.ts'
 
 const POLL_MS = 1_000
 
@@ -22,11 +23,14 @@ export const useBootImageOptions: UseOptions = (values) => {
 }
 
 /** Imports an image and waits until it is ready. Closing the dialog only ends the wait. */
-export async function importCatalogImage(name: string, signal: AbortSignal): Promise<void> {
-  let { image } = await startImport(name)
+export async function importCatalogImage(name: string, context: RunContext): Promise<void> {
+  const started = await startImport(name, context)
+  if (!started) return
+
+  let { image } = started
   while (image?.status.phase === 'Pending') {
     await new Promise((resolve) => setTimeout(resolve, POLL_MS))
-    signal.throwIfAborted()
+    context.signal.throwIfAborted()
     image = (await callApi(getImage, { name })).image
   }
 
@@ -34,9 +38,12 @@ export async function importCatalogImage(name: string, signal: AbortSignal): Pro
 }
 
 /** An earlier attempt of the same dialog, or another user, may have finished the import. */
-async function startImport(name: string): Promise<{ readonly image?: Image | undefined }> {
+async function startImport(
+  name: string,
+  { sendUnchecked }: RunContext,
+): Promise<{ readonly image?: Image | undefined } | undefined> {
   try {
-    return await callApi(createImage, { name, spec: { catalog: name } })
+    return await sendUnchecked(createImage, { name, spec: { catalog: name } })
   } catch (error) {
     if (!(error instanceof ApiCallError) || error.reason !== 'name-in-use') throw error
 

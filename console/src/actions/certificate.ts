@@ -1,6 +1,5 @@
 /** Defines the dialogs that retire the old cluster CA and revoke node certificates. */
-import { callApi, retireCa, revokeNodeCertificate } from '@keelson/shared/web'
-import { cli } from '../forms/index.ts'
+import { retireCa, revokeNodeCertificate } from '@keelson/shared/web'
 import type { Action, Managed } from './action.ts'
 
 /** Completes a CA rotation. Only the CLI can leave nodes or clients behind. */
@@ -8,9 +7,8 @@ export const RETIRE_CA: Action<Managed> = {
   title: 'Retire old CA',
   done: 'retired',
   method: 'RetireCa',
-  commandOf: () => cli('cluster ca retire', []),
-  async run(_, __, dryRun) {
-    await callApi(retireCa, { dryRun })
+  async run(_, __, { send }) {
+    await send(retireCa, {})
     return 'Join tokens stop working, and browsers must trust the new CA. This cannot be undone.'
   },
 }
@@ -21,9 +19,8 @@ export const REVOKE_NODE: Action<Managed> = {
   done: 'revoked',
   method: 'RevokeNodeCertificate',
   fieldsOf: () => [{ name: 'node', label: 'Node name', kind: 'text', required: true }],
-  commandOf: (_, { node = '' }) => cli('node revoke', [node]),
-  async run(_, { node = '' }, dryRun) {
-    await callApi(revokeNodeCertificate, { node, dryRun })
+  async run(_, { node = '' }, { send }) {
+    await send(revokeNodeCertificate, { node })
     return `${node} is offline until it is enrolled again. The other nodes drop its replication and overlay traffic, and its VMs may fail over.`
   },
 }

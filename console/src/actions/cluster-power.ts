@@ -1,7 +1,7 @@
 /** Defines the dialogs that begin and end a cluster shutdown. */
-import { callApi, shutDownCluster, startCluster } from '@keelson/shared/web'
+import { shutDownCluster, startCluster } from '@keelson/shared/web'
 import { countWithNoun } from '../format.ts'
-import { cli, listOf } from '../forms/index.ts'
+import { listOf } from '../forms/index.ts'
 import type { Action, Managed } from './action.ts'
 
 const CONFIRMATION = 'shut down'
@@ -29,10 +29,8 @@ export const SHUT_DOWN_CLUSTER: Action<Managed> = {
       hint: 'Proceed although KubeVirt VMs run or other clients have volumes attached.',
     },
   ],
-  commandOf: (_, { force }) =>
-    cli('cluster shutdown', [], { 'no-power-off': true, force: Boolean(force) }),
-  async run(_, { force }, dryRun) {
-    const { vmCount } = await callApi(shutDownCluster, { force: Boolean(force), dryRun })
+  async run(_, { force }, { send }) {
+    const { vmCount } = await send(shutDownCluster, { force: Boolean(force) })
     return `${countWithNoun(vmCount, 'VM')} to stop. Fencing and replica rebuilds are suspended. The servers stay on.`
   },
 }
@@ -50,9 +48,8 @@ export const START_CLUSTER: Action<Managed> = {
       hint: 'Nodes that did not return, separated by commas. Confirm them off to let their VMs fail over.',
     },
   ],
-  commandOf: (_, { without }) => cli('cluster start', [], { without: listOf(without) }),
-  async run(_, { without }, dryRun) {
-    const { vms } = await callApi(startCluster, { withoutNodes: listOf(without), dryRun })
+  async run(_, { without }, { send }) {
+    const { vms } = await send(startCluster, { withoutNodes: listOf(without) })
     return `${countWithNoun(vms.length, 'VM')} to start. Fencing and replica rebuilds resume.`
   },
 }

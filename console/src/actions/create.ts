@@ -3,8 +3,8 @@
  * as the user types.
  */
 import { type PlacementReport, qualifiedName, type TenantResources } from '@keelson/shared/model'
-import { callApi, createTenant, createVolume } from '@keelson/shared/web'
-import { cli, nameField, TENANT_FIELD, useImageOptions } from '../forms/index.ts'
+import { createTenant, createVolume } from '@keelson/shared/web'
+import { nameField, TENANT_FIELD, useImageOptions } from '../forms/index.ts'
 import type { Action, Managed } from './action.ts'
 import { applyFormToQuota, quotaFields } from './quota.ts'
 import { RemainingQuota } from './remaining-quota.tsx'
@@ -22,7 +22,6 @@ export const CREATE_VOLUME: Action<Managed> = {
   title: 'New volume',
   done: 'created',
   method: 'CreateVolume',
-  commandOf: (_, { name = '', ...flags }) => cli('volume create', [name], flags),
   note: RemainingQuota,
   makes: ({ name = '', tenant }) => `volume/${qualifiedName(tenant, name)}`,
   fieldsOf: () => [
@@ -38,14 +37,13 @@ export const CREATE_VOLUME: Action<Managed> = {
     },
     ...STORAGE_FIELDS,
   ],
-  async run(_, values, dryRun) {
+  async run(_, values, { send }) {
     const { image, name = '', size, tenant } = values
     const spec = { ...volumeSpecOf(values, size), ...(image && { image }) }
-    const { placementReport } = await callApi(createVolume, {
+    const { placementReport } = await send(createVolume, {
       name,
       spec,
       tenant: tenant ?? '',
-      dryRun,
     })
 
     return placed(name, placementReport)
@@ -59,8 +57,6 @@ export const CREATE_TENANT: Action<Managed> = {
   title: 'New tenant',
   done: 'created',
   method: 'CreateTenant',
-  commandOf: (_, { cpus, machines, memory, name = '', parent, storage }) =>
-    cli('tenant create', [name], { parent, cpu: cpus, memory, storage, vms: machines }),
   makes: ({ name }) => `tenant/${name}`,
   fieldsOf: () => [
     { ...nameField('tenant'), hint: 'A hyphen makes a child: shop-web needs the parent shop.' },
@@ -73,9 +69,9 @@ export const CREATE_TENANT: Action<Managed> = {
     },
     ...quotaFields(UNBOUNDED),
   ],
-  async run(_, { name = '', parent = '', ...values }, dryRun) {
+  async run(_, { name = '', parent = '', ...values }, { send }) {
     const spec = { parent, quota: applyFormToQuota(UNBOUNDED, values) }
-    const { tenant } = await callApi(createTenant, { name, spec, dryRun })
+    const { tenant } = await send(createTenant, { name, spec })
     return `${name}: below ${tenant?.spec.parent}`
   },
 }

@@ -14,7 +14,6 @@ import {
   updateRouter,
 } from '@keelson/shared/web'
 import {
-  cli,
   type Field,
   optionOf,
   type UseOptions,
@@ -22,9 +21,9 @@ import {
   useVmOptions,
   type Values,
 } from '../forms/index.ts'
-import type { Action, Managed } from './action.ts'
-import { withEffects } from './consequences.ts'
+import type { Action, Managed, RunContext } from './action.ts'
 import { sameSpec } from './preconditions.ts'
+import { specChanges } from './spec-changes.ts'
 
 /** A floating IP, named by its address. */
 export interface FloatingIp extends FloatingAddress {
@@ -68,14 +67,21 @@ async function plan({ add, remove }: FloatingIpChange) {
   const kept = spec.exit.floatingAddresses.filter((one) => one.virtualMachine !== virtualMachine)
 
   const exit = { ...spec.exit, floatingAddresses: add ? [...kept, add] : kept }
-  return { name, spec: { ...spec, exit }, ...sameSpec({ ...meta, uid: remove.meta.uid }) }
+  return {
+    name,
+    ...specChanges(spec, { ...spec, exit }),
+    ...sameSpec({ ...meta, uid: remove.meta.uid }),
+  }
 }
 
 /** Plans again if another change came between the read and the write. */
-async function applyPlan(change: FloatingIpChange, dryRun: boolean): Promise<UpdateRouterResponse> {
+async function applyPlan(
+  change: FloatingIpChange,
+  { send }: RunContext,
+): Promise<UpdateRouterResponse> {
   for (let attempt = 1; ; attempt++) {
     try {
-      return await callApi(updateRouter, { ...(await plan(change)), dryRun })
+      return await send(updateRouter, await plan(change))
     } catch (error) {
       const isConflict = error instanceof ApiCallError && error.code === CODE.aborted
       if (!isConflict || attempt === ATTEMPTS) throw error
@@ -84,35 +90,24 @@ async function applyPlan(change: FloatingIpChange, dryRun: boolean): Promise<Upd
 }
 
 /** Applies a change and describes its result. */
-async function changeFloatingIp(change: FloatingIpChange, dryRun: boolean): Promise<string> {
-  const response = await applyPlan(change, dryRun)
-  if (!change.add) return withEffects(`no longer reaches ${change.remove.virtualMachine}`, response)
+async function changeFloatingIp(change: FloatingIpChange, context: RunContext): Promise<string> {
+  const response = await applyPlan(change, context)
+  if (!change.add) return `no longer reaches ${change.remove.virtualMachine}`
 
   const vm = localName(change.add.virtualMachine)
   const assigned = response.router?.status.floatingAddresses.find(
     (one) => localName(one.virtualMachine) === vm,
   )
 
-  return withEffects(`${assigned?.address} reaches ${vm}`, response)
-}
-
-/** The CLI command for a change. It lists all floating IPs that the router keeps. */
-async function floatingIpCommand(change: FloatingIpChange): Promise<string> {
-  const { name, spec } = await plan(change)
-  const all = spec.exit.floatingAddresses.map(({ address, virtualMachine }) =>
-    address ? `${virtualMachine}=${address}` : virtualMachine,
-  )
-
-  return cli('router update', [name], { 'floating-ip': all.length > 0 ? all : 'none' })
+  return `${assigned?.address} reaches ${vm}`
 }
 
 function changing<Row extends Managed>(
   changeOf: (row: Row, values: Values) => FloatingIpChange,
-): Pick<Action<Row>, 'method' | 'run' | 'commandOf'> {
+): Pick<Action<Row>, 'method' | 'run'> {
   return {
     method: 'UpdateRouter',
-    commandOf: (row, values) => floatingIpCommand(changeOf(row, values)),
-    run: (row, values, dryRun) => changeFloatingIp(changeOf(row, values), dryRun),
+    run: (row, values, context) => changeFloatingIp(changeOf(row, values), context),
   }
 }
 

@@ -1,8 +1,7 @@
 /** Defines the dialogs that adopt and delete the foreign volumes of a pool. */
 import type { StoragePool } from '@keelson/shared/model'
-import { adoptVolume, callApi, deleteForeignVolume } from '@keelson/shared/web'
+import { adoptVolume, deleteForeignVolume } from '@keelson/shared/web'
 import { bytes, countWithNoun } from '../format.ts'
-import { cli } from '../forms/index.ts'
 import type { Action, Field } from './action.ts'
 
 /** A pool lists a foreign volume as "volume NAME (UID)". */
@@ -25,15 +24,13 @@ const adopt: Action<StoragePool> = {
   method: 'AdoptVolume',
   isForOne: true,
   appliesTo: (pool) => entriesOf(pool).length > 0,
-  commandOf: (_, { name, source, tenant }) =>
-    cli('volume adopt', [uidOf(source)], { name, tenant }),
   fieldsOf: (pools) => [
     sourceField(pools),
     { name: 'name', label: 'Name of the new volume', kind: 'text' },
     { name: 'tenant', label: 'Tenant', kind: 'text', hint: 'Leave empty for no tenant.' },
   ],
-  async run(_, { name = '', source, tenant = '' }, dryRun) {
-    const { copy } = await callApi(adoptVolume, { source: uidOf(source), name, tenant, dryRun })
+  async run(_, { name = '', source, tenant = '' }, { send }) {
+    const { copy } = await send(adoptVolume, { source: uidOf(source), name, tenant })
     const { node, pool, sizeBytes } = copy!
     return `${name}, ${bytes(sizeBytes)}, from the newest copy, in ${node}/${pool}`
   },
@@ -46,12 +43,10 @@ const remove: Action<StoragePool> = {
   loses: true,
   isForOne: true,
   appliesTo: (pool) => entriesOf(pool).length > 0,
-  commandOf: ({ spec }, { source }) =>
-    cli('volume foreign delete', [uidOf(source)], { node: spec.node }),
   fieldsOf: (pools) => [sourceField(pools)],
-  async run({ spec }, { source }, dryRun) {
-    const request = { source: uidOf(source), node: spec.node, dryRun }
-    const { foreignVolume } = await callApi(deleteForeignVolume, request)
+  async run({ spec }, { source }, { send }) {
+    const request = { source: uidOf(source), node: spec.node }
+    const { foreignVolume } = await send(deleteForeignVolume, request)
     const { copies, name } = foreignVolume!
     const snapshots = countWithNoun(copies[0]?.snapshots ?? 0, 'snapshot')
     return `this copy of ${name} is lost, with ${snapshots}`

@@ -88,14 +88,12 @@ function useDryRun<Row extends Managed>(
 
     const check = async (): Promise<void> => {
       const outcomes = await runAll(action, rows, values, true, { signal: abort.signal })
-      const passed = outcomes.filter(({ isWell }) => isWell)
-      const commands = await Promise.all(
-        passed.map(async ({ row }) => action.commandOf?.(row, values)),
-      ).catch(() => [])
       if (abort.signal.aborted) return
 
-      setLast({ values, outcomes, command: commands.filter(Boolean).join('\n') })
-      if (rows.length === 1 && passed.length === 0) timer = setTimeout(check, RETRY_MS)
+      // Some of the commands would do something else than the form.
+      const commands = outcomes.flatMap((outcome) => outcome.commands)
+      setLast({ values, outcomes, command: commands.includes('') ? '' : commands.join('\n') })
+      if (rows.length === 1 && !outcomes[0]?.isWell) timer = setTimeout(check, RETRY_MS)
     }
 
     let timer = setTimeout(check, last ? DEBOUNCE_MS : 0)

@@ -1,11 +1,10 @@
 /** Defines the dialogs that create and manage disk images. */
 import { IMAGE_CATALOG } from '@keelson/shared/image-catalog'
 import { type Image, isSharedImage, qualifiedName, type Volume } from '@keelson/shared/model'
-import { callApi, createImage, deleteImage, updateImage } from '@keelson/shared/web'
+import { createImage, deleteImage, updateImage } from '@keelson/shared/web'
 import { useIdentity } from '../data/index.ts'
 import { bytes } from '../format.ts'
 import {
-  cli,
   type Field,
   fileOf,
   nameField,
@@ -20,6 +19,7 @@ import { labelsAction } from './labels.ts'
 import { sameSpec } from './preconditions.ts'
 import { RemainingQuota } from './remaining-quota.tsx'
 import { deleteAction } from './resource.ts'
+import { specChanges } from './spec-changes.ts'
 import { uploadFile } from './upload.ts'
 
 /** The dry run comes before the upload, which computes the checksum. */
@@ -48,7 +48,9 @@ const AUDIENCE_FIELD: Field = {
   when: ({ tenant }) => !tenant,
 }
 
-const isPrivate = ({ audience, tenant }: Values): boolean => !audience && !tenant
+const visibilityOf = ({ audience, tenant }: Values): object =>
+  tenant ? {} : { private: !audience }
+
 const from = (source: string) => (values: Values) => values.source === source
 const checksumOf = (sum = ''): Values => ({
   [sum.trim().length > 64 ? 'sha512' : 'sha256']: sum.trim(),
@@ -56,20 +58,6 @@ const checksumOf = (sum = ''): Values => ({
 
 function checkFile(value: string): void {
   if (fileOf(value)?.size === 0) throw new Error('The file is empty')
-}
-
-function imageCommand(values: Values): string {
-  const { checksum, file, name = '', tenant, url, volume } = values
-  const source = file ? `./${fileOf(file)?.name}` : url
-  return cli('image create', [name], {
-    from: source,
-    ...checksumOf(checksum),
-    'from-volume': volume,
-    'from-catalog': values.catalog,
-    shared: Boolean(values.audience),
-    private: Boolean(values.catalog) && isPrivate(values),
-    tenant,
-  })
 }
 
 /** Creates an image from the catalog, a file, a volume or a URL. */
@@ -132,28 +120,26 @@ export const CREATE_IMAGE: Action<Managed> = {
     },
     AUDIENCE_FIELD,
   ],
-  commandOf: (_, values) => imageCommand(values),
-  async run(_, values, dryRun, context) {
+  async run(_, values, context) {
     const { catalog, checksum, name = '', tenant = '', url, volume } = values
+    const { dryRun, send } = context
     const file = fileOf(values.file)
     if (file) {
       const sha256 = dryRun ? UNKNOWN_SHA256 : await uploadFile(file, tenant, context)
-      await callApi(createImage, {
+      await send(createImage, {
         name,
         tenant,
-        spec: { sha256, private: isPrivate(values) },
-        dryRun,
+        spec: { sha256, ...visibilityOf(values) },
       })
 
       return `${name}: from ${file.name}, ${bytes(file.size)}`
     }
 
     const source = catalog ? { catalog } : volume ? { volume } : { url, ...checksumOf(checksum) }
-    await callApi(createImage, {
+    await send(createImage, {
       name,
       tenant,
-      spec: { ...source, private: isPrivate(values) },
-      dryRun,
+      spec: { ...source, ...visibilityOf(values) },
     })
 
     return `${name}: from ${catalog || volume || url}`
@@ -166,9 +152,8 @@ export const IMAGE_FROM_VOLUME: Action<Volume> = {
   title: 'Create image',
   isForOne: true,
   fieldsOf: () => [nameField('image'), AUDIENCE_FIELD],
-  commandOf: ({ meta }, values) => imageCommand({ ...values, volume: meta.name }),
-  run: (row, values, dryRun, context) =>
-    CREATE_IMAGE.run(row, { ...values, volume: row.meta.name }, dryRun, context),
+  run: (row, values, context) =>
+    CREATE_IMAGE.run(row, { ...values, volume: row.meta.name }, context),
 }
 
 /** Shares an administrator's image with all tenants, or makes it private. */
@@ -184,13 +169,10 @@ function visibilityAction(isShared: boolean): Action<Image> {
       // An image that is shared without anyone's choice can be confirmed.
       return !image.meta.tenant && (isPrivate ?? !catalog)
     },
-    commandOf: ({ meta }) =>
-      cli('image update', [meta.name], { shared: isShared, private: !isShared }),
-    async run({ meta, spec }, _, dryRun) {
-      await callApi(updateImage, {
+    async run({ meta, spec }, _, { send }) {
+      await send(updateImage, {
         name: meta.name,
-        spec: { ...spec, private: !isShared },
-        dryRun,
+        ...specChanges(spec, { ...spec, private: !isShared }),
         ...sameSpec(meta),
       })
 
@@ -207,7 +189,7 @@ export const IMAGE_ACTIONS: readonly Action<Image>[] = [
   visibilityAction(false),
   labelsAction('image'),
   {
-    ...deleteAction('image', deleteImage, () => 'is removed; volumes created from it are kept'),
+    ...deleteAction(deleteImage, () => 'is removed; volumes created from it are kept'),
     loses: true,
   },
 ]

@@ -1,10 +1,9 @@
 /** Edits the labels of any resource. */
 
 import type { ObjectMeta } from '@keelson/shared/model'
-import { callApi, updateLabels } from '@keelson/shared/web'
-import { cli, type Field, type Values } from '../forms/index.ts'
+import { updateLabels } from '@keelson/shared/web'
+import type { Field, Values } from '../forms/index.ts'
 import type { Action } from './action.ts'
-import { withEffects } from './consequences.ts'
 import { formatLabels, type Labels, parseLabels } from './label-changes.ts'
 import { sameResource } from './preconditions.ts'
 
@@ -45,12 +44,7 @@ export function labelsAction(
     fieldsOf: ([row]) => [
       { ...LABELS_FIELD, initial: formatLabels(row?.meta.labels ?? {}).join('\n') },
     ],
-    commandOf(row, values) {
-      const { removeLabels, setLabels } = changeOf(row, values)
-      const changes = [...formatLabels(setLabels), ...removeLabels.map((key) => `${key}-`)]
-      return changes.length > 0 ? cli(`${kind} label`, [row.meta.name, ...changes]) : ''
-    },
-    async run(row, values, dryRun) {
+    async run(row, values, { send }) {
       const { removeLabels, setLabels } = changeOf(row, values)
       const effects = [
         ...formatLabels(setLabels).map((label) => `gets the label ${label}`),
@@ -58,16 +52,15 @@ export function labelsAction(
       ]
       if (effects.length === 0) return 'is unchanged'
 
-      const response = await callApi(updateLabels, {
+      await send(updateLabels, {
         kind,
         name: row.meta.name,
         setLabels,
         removeLabels,
-        dryRun,
         ...sameResource(row.meta),
       })
 
-      return withEffects(effects.join(', '), response)
+      return effects.join(', ')
     },
   }
 }

@@ -1,8 +1,7 @@
 /** Defines the form fields for a network's routed ranges, BGP settings and routed IPv6 prefix. */
 import type { Network, NetworkSpec } from '@keelson/shared/model'
-import { callApi, setNetworkSecrets } from '@keelson/shared/web'
+import { setNetworkSecrets } from '@keelson/shared/web'
 import {
-  cli,
   type Field,
   flagValue,
   listOf,
@@ -144,13 +143,10 @@ export const SET_BGP_PASSWORD: Action<Network> = {
       hint: 'Leave it empty to remove the password.',
     },
   ],
-  commandOf: ({ meta }, { password }) =>
-    `${cli('network update', [meta.name])} --bgp-password-file ${password ? 'FILE' : 'none'}`,
-  async run({ meta }, { password = '' }, dryRun) {
-    await callApi(setNetworkSecrets, {
+  async run({ meta }, { password = '' }, { send }) {
+    await send(setNetworkSecrets, {
       name: meta.name,
       bgpPassword: password,
-      dryRun,
       ...sameResource(meta),
     })
 

@@ -89,7 +89,6 @@ const segmentOf = ({ bridge, kind, physical, vlan }: Values): object =>
     : {}
 
 const FORM: ResourceForm<Network, GetNetworkResponse> = {
-  kind: 'Network',
   noun: 'network',
   command: 'network',
   isWide: true,
@@ -178,5 +177,5 @@ export const CREATE_NETWORK: Action<Managed> = createAction(FORM)
 export const NETWORK_ACTIONS: readonly Action<Network>[] = [
   editAction(FORM),
   SET_BGP_PASSWORD,
-  deleteAction('network', deleteNetwork, () => 'no VM is attached'),
+  deleteAction(deleteNetwork, () => 'no VM is attached'),
 ]

@@ -3,16 +3,8 @@
  * it, and selects those that apply in its state.
  */
 import type { Node } from '@keelson/shared/model'
-import {
-  callApi,
-  confirmNodeOff,
-  deleteNode,
-  drainNode,
-  restoreNode,
-  updateNode,
-} from '@keelson/shared/web'
+import { confirmNodeOff, deleteNode, drainNode, restoreNode, updateNode } from '@keelson/shared/web'
 import { countWithNoun, formatDateTime } from '../format.ts'
-import { cli } from '../forms/index.ts'
 import type { Action } from './action.ts'
 import { sameResource, sameSpec } from './preconditions.ts'
 
@@ -20,10 +12,9 @@ const CORDON: Action<Node> = {
   title: 'Cordon',
   done: 'is cordoned',
   appliesTo: ({ spec }) => spec.schedulable,
-  commandOf: ({ meta }) => cli('node cordon', [meta.name]),
   method: 'UpdateNode',
-  async run({ meta }, _, dryRun) {
-    await callApi(updateNode, { name: meta.name, schedulable: false, dryRun, ...sameSpec(meta) })
+  async run({ meta }, _, { send }) {
+    await send(updateNode, { name: meta.name, schedulable: false, ...sameSpec(meta) })
     return 'The node becomes unschedulable. Existing VMs and replicas stay.'
   },
 }
@@ -32,10 +23,9 @@ const UNCORDON: Action<Node> = {
   title: 'Uncordon',
   done: 'is uncordoned',
   appliesTo: ({ spec, status }) => !spec.schedulable && status.maintenanceUntil === undefined,
-  commandOf: ({ meta }) => cli('node uncordon', [meta.name]),
   method: 'UpdateNode',
-  async run({ meta }, _, dryRun) {
-    await callApi(updateNode, { name: meta.name, schedulable: true, dryRun, ...sameSpec(meta) })
+  async run({ meta }, _, { send }) {
+    await send(updateNode, { name: meta.name, schedulable: true, ...sameSpec(meta) })
     return 'New VMs and replicas can be placed on the node again.'
   },
 }
@@ -46,16 +36,14 @@ const START_MAINTENANCE: Action<Node> = {
   method: 'DrainNode',
   isForOne: true,
   appliesTo: ({ status }) => status.phase === 'Online' && status.maintenanceUntil === undefined,
-  commandOf: ({ meta }) => cli('node maintenance enable', [meta.name]),
-  async run({ meta }, _, dryRun) {
+  async run({ meta }, _, { send }) {
     const {
       blockers,
       maintenanceUntil = 0,
       steps,
-    } = await callApi(drainNode, {
+    } = await send(drainNode, {
       name: meta.name,
       keepReplicas: true,
-      dryRun,
       ...sameResource(meta),
     })
 
@@ -72,9 +60,8 @@ const END_MAINTENANCE: Action<Node> = {
   done: 'is back in service',
   method: 'RestoreNode',
   appliesTo: ({ status }) => status.maintenanceUntil !== undefined,
-  commandOf: ({ meta }) => cli('node resume', [meta.name]),
-  async run({ meta }, _, dryRun) {
-    await callApi(restoreNode, { name: meta.name, dryRun, ...sameResource(meta) })
+  async run({ meta }, _, { send }) {
+    await send(restoreNode, { name: meta.name, ...sameResource(meta) })
     return 'The node becomes schedulable. VMs with a replica on it migrate back once that has resynced.'
   },
 }
@@ -83,7 +70,6 @@ const CONFIRM_OFF: Action<Node> = {
   title: 'Confirm off',
   done: 'is confirmed off',
   method: 'ConfirmNodeOff',
-  commandOf: ({ meta }, { reason }) => cli('node confirm-off', [meta.name], { reason }),
   fieldsOf: () => [
     {
       name: 'reason',
@@ -92,11 +78,10 @@ const CONFIRM_OFF: Action<Node> = {
       hint: 'Make sure that the node is powered off. If it is still running, its VMs can run twice.',
     },
   ],
-  async run({ meta }, { reason = '' }, dryRun) {
-    const { releasedVolumes, virtualMachines, waitingVolumes } = await callApi(confirmNodeOff, {
+  async run({ meta }, { reason = '' }, { send }) {
+    const { releasedVolumes, virtualMachines, waitingVolumes } = await send(confirmNodeOff, {
       name: meta.name,
       reason,
-      dryRun,
       ...sameResource(meta),
     })
 
@@ -121,21 +106,19 @@ const DELETE: Action<Node> = {
     },
     {
       name: 'accept',
+      flag: 'accept-data-loss',
       label: 'Accept data loss',
       kind: 'flag',
       hint: 'Gives up the data that only this node has.',
       when: ({ lost }) => Boolean(lost),
     },
   ],
-  commandOf: ({ meta }, { accept, lost }) =>
-    cli('node delete', [meta.name], { lost: Boolean(lost), 'accept-data-loss': Boolean(accept) }),
-  async run({ meta: { name, uid } }, { accept, lost }, dryRun) {
-    const { degradedVolumes, lostVolumes } = await callApi(deleteNode, {
+  async run({ meta: { name, uid } }, { accept, lost }, { send }) {
+    const { degradedVolumes, lostVolumes } = await send(deleteNode, {
       name,
       lost: Boolean(lost),
       acceptDataLoss: Boolean(accept),
       expectedUid: uid,
-      dryRun,
     })
 
     return `leaves ${countWithNoun(degradedVolumes.length, 'volume')} degraded; lost volumes: ${lostVolumes.join(', ') || 'none'}`

@@ -1,7 +1,9 @@
 /** Runs an action on many resources and collects each outcome. */
 import { ApiCallError } from '@keelson/shared/web'
 import type { Named } from '../data/index.ts'
-import type { Action, Outcome, RunContext, Values } from './action.ts'
+import type { Action, DialogContext, Outcome, Values } from './action.ts'
+import { withFieldLabels } from './flag-labels.ts'
+import { createRequestLog } from './requests.ts'
 
 /** Calls under way at a time. */
 const ABREAST = 4
@@ -18,7 +20,7 @@ export async function runAll<Row extends Named>(
   rows: readonly Row[],
   values: Values,
   dryRun: boolean,
-  context: RunContext,
+  context: DialogContext,
 ): Promise<readonly Outcome<Row>[]> {
   const outcomes: Outcome<Row>[] = []
   const queue = rows.entries()
@@ -40,17 +42,22 @@ async function outcomeOf<Row extends Named>(
   row: Row,
   values: Values,
   dryRun: boolean,
-  context: RunContext,
+  context: DialogContext,
 ): Promise<Outcome<Row>> {
+  const requests = createRequestLog(dryRun)
+  const refused = { row, isWell: false, commands: [] }
   try {
-    return { row, isWell: true, words: await action.run(row, values, dryRun, context), lines: [] }
+    const words = await action.run(row, values, { ...context, ...requests })
+    return { row, isWell: true, words, lines: requests.effects, commands: requests.commands }
   } catch (error) {
     if (error instanceof ApiCallError && OUTDATED[error.reason]) {
       const words = `${row.meta.name} ${OUTDATED[error.reason]} after this form was opened; open it again`
-      return { row, isWell: false, words, lines: [] }
+      return { ...refused, words, lines: [] }
     }
 
-    const lines = error instanceof ApiCallError ? error.lines : []
-    return { row, isWell: false, words: error instanceof Error ? error.message : '', lines }
+    const fields = action.fieldsOf?.([row]) ?? []
+    const details = error instanceof ApiCallError ? error.lines : []
+    const words = withFieldLabels(error instanceof Error ? error.message : '', fields)
+    return { ...refused, words, lines: details.map((line) => withFieldLabels(line, fields)) }
   }
 }

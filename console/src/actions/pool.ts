@@ -8,7 +8,6 @@ import {
   scopeOf,
 } from '@keelson/shared/model'
 import {
-  callApi,
   createStoragePool,
   deleteStoragePool,
   listDisks,
@@ -19,7 +18,7 @@ import {
 } from '@keelson/shared/web'
 import { useQuery } from '../data/index.ts'
 import { bytes } from '../format.ts'
-import { cli, linesOf, nameField, optionOf, type UseOptions, type Values } from '../forms/index.ts'
+import { linesOf, nameField, optionOf, type UseOptions, type Values } from '../forms/index.ts'
 import type { Action, Managed } from './action.ts'
 import { FOREIGN_VOLUME_ACTIONS } from './foreign-volume.ts'
 import { labelsAction } from './labels.ts'
@@ -102,16 +101,7 @@ export const CREATE_POOL: Action<Managed> = {
       errorPattern: /Tang/,
     },
   ],
-  commandOf: (_, { disks, kind, name = '', node, path, tang, unlocking }) =>
-    cli('pool create', [name], {
-      node,
-      kind,
-      disks: linesOf(disks),
-      path,
-      encrypted: Boolean(unlocking),
-      tang: linesOf(tang),
-    }),
-  async run(_, { disks, kind, name = '', node, path, tang, unlocking }, dryRun) {
+  async run(_, { disks, kind, name = '', node, path, tang, unlocking }, { send }) {
     const servers = linesOf(tang).map((line) => {
       const [url, thumbprint] = line.split('=')
       return { url, thumbprint }
@@ -119,7 +109,7 @@ export const CREATE_POOL: Action<Managed> = {
 
     const encryption = unlocking ? { tpm: unlocking === 'TPM', tang: servers } : undefined
     const spec = { node, kind, path, disks: linesOf(disks), encryption }
-    const { diskPlans } = await callApi(createStoragePool, { name, spec, dryRun })
+    const { diskPlans } = await send(createStoragePool, { name, spec })
     const unusable = diskPlans.find(({ problem }) => problem)
     if (unusable) throw new Error(`${unusable.disk}: ${unusable.problem}`)
 
@@ -138,11 +128,9 @@ export const POOL_ACTIONS: readonly Action<StoragePool>[] = [
     isForOne: true,
     done: 'shown',
     method: 'RevealRecoveryKey',
-    commandOf: ({ meta }) => cli('pool recovery-key show', [meta.name]),
-    async run({ meta }, _, dryRun, { onSecret }) {
-      const { recoveryKey } = await callApi(revealRecoveryKey, {
+    async run({ meta }, _, { dryRun, onSecret, send }) {
+      const { recoveryKey } = await send(revealRecoveryKey, {
         ...poolRequest(meta.name),
-        dryRun,
       })
       if (!dryRun) onSecret?.(recoveryKey)
       return 'The key is shown only once. Save it outside the cluster.'
@@ -157,9 +145,8 @@ export const POOL_ACTIONS: readonly Action<StoragePool>[] = [
     fieldsOf: () => [
       { name: 'key', label: 'Recovery key', kind: 'password', required: true, errorPattern: /key/ },
     ],
-    commandOf: ({ meta }) => cli('pool unlock', [meta.name], { 'key-file': 'recovery.key' }),
-    async run({ meta }, { key = '' }, dryRun) {
-      await callApi(unlockStoragePool, { ...poolRequest(meta.name), recoveryKey: key, dryRun })
+    async run({ meta }, { key = '' }, { send }) {
+      await send(unlockStoragePool, { ...poolRequest(meta.name), recoveryKey: key })
       return 'stays unlocked until its node reboots'
     },
   },
@@ -178,19 +165,17 @@ export const POOL_ACTIONS: readonly Action<StoragePool>[] = [
         errorPattern: /overcommit/,
       },
     ],
-    commandOf: ({ meta }, { ratio }) => cli('pool update', [meta.name], { overcommit: ratio }),
-    async run({ meta }, { ratio }, dryRun) {
+    async run({ meta }, { ratio }, { send }) {
       const overcommitPercent = Math.round(Number(ratio) * 100)
       if (!(overcommitPercent >= 100)) throw new Error('the overcommit ratio must be at least 1')
 
       const request = {
         ...poolRequest(meta.name),
         overcommitPercent,
-        dryRun,
         ...sameResource(meta),
       }
 
-      await callApi(setStoragePoolOvercommit, request)
+      await send(setStoragePoolOvercommit, request)
       return `may provision ${overcommitPercent} % of its size`
     },
   },
@@ -199,11 +184,9 @@ export const POOL_ACTIONS: readonly Action<StoragePool>[] = [
     appliesTo: ({ spec }) => spec.cordoned === true,
     done: 'is uncordoned',
     method: 'RestoreStoragePool',
-    commandOf: ({ meta }) => cli('pool resume', [meta.name]),
-    async run({ meta }, _, dryRun) {
-      await callApi(restoreStoragePool, {
+    async run({ meta }, _, { send }) {
+      await send(restoreStoragePool, {
         ...poolRequest(meta.name),
-        dryRun,
         ...sameResource(meta),
       })
 
@@ -220,19 +203,17 @@ export const POOL_ACTIONS: readonly Action<StoragePool>[] = [
     fieldsOf: () => [
       {
         name: 'accept',
+        flag: 'accept-data-loss',
         label: 'Accept data loss',
         kind: 'flag',
         hint: 'Gives up the volumes whose only replica is in this pool.',
       },
     ],
-    commandOf: ({ meta }, { accept }) =>
-      cli('pool delete', [meta.name], { lost: true, 'accept-data-loss': Boolean(accept) }),
-    async run({ meta }, { accept }, dryRun) {
-      await callApi(deleteStoragePool, {
+    async run({ meta }, { accept }, { send }) {
+      await send(deleteStoragePool, {
         ...poolRequest(meta.name),
         lost: true,
         acceptDataLoss: Boolean(accept),
-        dryRun,
         ...sameResource(meta),
       })
 
@@ -244,9 +225,8 @@ export const POOL_ACTIONS: readonly Action<StoragePool>[] = [
     done: 'is deleted',
     isDestructive: true,
     method: 'DeleteStoragePool',
-    commandOf: ({ meta }) => cli('pool delete', [meta.name]),
-    async run({ meta }, _, dryRun) {
-      await callApi(deleteStoragePool, { ...poolRequest(meta.name), dryRun, ...sameResource(meta) })
+    async run({ meta }, _, { send }) {
+      await send(deleteStoragePool, { ...poolRequest(meta.name), ...sameResource(meta) })
       return 'holds no replicas or snapshots'
     },
   },

@@ -1,7 +1,6 @@
 /** Defines the dialogs that turn deletion protection of VMs and volumes on and off. */
 import type { ObjectMeta } from '@keelson/shared/model'
-import { callApi, protectVirtualMachine, protectVolume } from '@keelson/shared/web'
-import { cli } from '../forms/index.ts'
+import { protectVirtualMachine, protectVolume } from '@keelson/shared/web'
 import type { Action } from './action.ts'
 import { sameSpec } from './preconditions.ts'
 
@@ -17,13 +16,9 @@ export function protectionActions(kind: 'vm' | 'volume'): readonly Action<Protec
     done: 'updated',
     appliesTo: ({ spec }) => Boolean(spec.deletionProtection) !== enabled,
     method: kind === 'vm' ? 'ProtectVirtualMachine' : 'ProtectVolume',
-    commandOf: ({ meta }) =>
-      cli(`${kind} protection ${enabled ? 'enable' : 'disable'}`, [meta.name]),
-    async run({ meta }, _, dryRun) {
-      const request = { name: meta.name, enabled, dryRun, ...sameSpec(meta) }
-      await (kind === 'vm'
-        ? callApi(protectVirtualMachine, request)
-        : callApi(protectVolume, request))
+    async run({ meta }, _, { send }) {
+      const request = { name: meta.name, enabled, ...sameSpec(meta) }
+      await (kind === 'vm' ? send(protectVirtualMachine, request) : send(protectVolume, request))
 
       return enabled ? 'cannot be deleted until it is unprotected' : 'can be deleted'
     },

@@ -1,17 +1,11 @@
 /** Create, edit and delete actions for resources that consist of a name and a spec. */
 import { type ObjectMeta, qualifiedName } from '@keelson/shared/model'
-import { callApi, type Method } from '@keelson/shared/web'
-import {
-  applyCommand,
-  cli,
-  type Field,
-  nameField,
-  TENANT_FIELD,
-  type Values,
-} from '../forms/index.ts'
+import type { Method } from '@keelson/shared/web'
+import { type Field, nameField, TENANT_FIELD, type Values } from '../forms/index.ts'
 import type { Action, Managed } from './action.ts'
-import { withEffects } from './consequences.ts'
 import { sameResource, sameSpec } from './preconditions.ts'
+import { methodName } from './requests.ts'
+import { specChanges } from './spec-changes.ts'
 
 interface NameRequest {
   readonly name?: string
@@ -33,8 +27,7 @@ interface StoredResource {
 
 /** The form of a resource, for both creating and editing it. */
 export interface ResourceForm<Row extends StoredResource, Response> {
-  /** As in manifests, in prose and in the CLI: "LoadBalancer", "load balancer", "load-balancer". */
-  readonly kind: string
+  /** As in prose and in the CLI: "load balancer", "load-balancer". */
   readonly noun: string
   readonly command: string
   readonly isClusterWide?: true
@@ -49,9 +42,6 @@ export interface ResourceForm<Row extends StoredResource, Response> {
   /** Summarizes the result for the dry run. */
   readonly describe: (row: Row) => string
 }
-
-const methodName = ({ path }: { readonly path: string }): string =>
-  path.slice(path.lastIndexOf('/') + 1)
 
 /** The "New …" action. */
 export function createAction<Row extends StoredResource, Response>(
@@ -68,17 +58,11 @@ export function createAction<Row extends StoredResource, Response>(
       ...form.fieldsOf(),
     ],
     makes: ({ name = '', tenant }) => `${form.command}/${qualifiedName(tenant, name)}`,
-    commandOf: (_, values) =>
-      applyCommand(
-        form.kind,
-        { name: values.name ?? '', tenant: values.tenant },
-        form.specOf(values),
-      ),
-    async run(_, values, dryRun) {
+    async run(_, values, { send }) {
       const { name = '', tenant } = values
-      const request = { name, spec: form.specOf(values), dryRun, ...(tenant && { tenant }) }
-      const response = await callApi(form.create, request)
-      return withEffects(`${name}: ${form.describe(form.rowOf(response)!)}`, response)
+      const request = { name, spec: form.specOf(values), ...(tenant && { tenant }) }
+      const response = await send(form.create, request)
+      return `${name}: ${form.describe(form.rowOf(response)!)}`
     },
   }
 }
@@ -95,24 +79,22 @@ export function editAction<Row extends StoredResource, Response>(
     isElsewhere: true,
     ...(form.isWide && { isWide: true }),
     fieldsOf: ([row]) => form.fieldsOf(row),
-    commandOf: (row, values) =>
-      applyCommand(
-        form.kind,
-        { name: row.meta.name, tenant: row.meta.tenant },
-        form.specOf(values, row),
-      ),
-    async run(row, values, dryRun) {
+    async run(row, values, { send }) {
       const { name } = row.meta
-      const request = { name, spec: form.specOf(values, row), dryRun, ...sameSpec(row.meta) }
-      const response = await callApi(form.update, request)
-      return withEffects(`${name}: ${form.describe(form.rowOf(response)!)}`, response)
+      const request = {
+        name,
+        ...specChanges(row.spec, form.specOf(values, row)),
+        ...sameSpec(row.meta),
+      }
+
+      const response = await send(form.update, request)
+      return `${name}: ${form.describe(form.rowOf(response)!)}`
     },
   }
 }
 
 /** The "Delete" action; `effectOf` describes the consequence. */
 export function deleteAction<Row extends StoredResource>(
-  command: string,
   method: Method<DeleteRequest, unknown>,
   effectOf: (row: Row) => string,
 ): Action<Row> {
@@ -121,10 +103,10 @@ export function deleteAction<Row extends StoredResource>(
     done: 'is deleted',
     isDestructive: true,
     method: methodName(method),
-    commandOf: ({ meta }) => cli(`${command} delete`, [meta.name]),
-    async run(row, _, dryRun) {
-      const request = { name: row.meta.name, dryRun, ...sameResource(row.meta) }
-      return withEffects(effectOf(row), await callApi(method, request))
+    async run(row, _, { send }) {
+      const request = { name: row.meta.name, ...sameResource(row.meta) }
+      await send(method, request)
+      return effectOf(row)
     },
   }
 }

@@ -109,7 +109,6 @@ const MEMBERS_FIELD: Field = {
 }
 
 const FORM: ResourceForm<SecurityGroup, GetSecurityGroupResponse> = {
-  kind: 'SecurityGroup',
   noun: 'security group',
   command: 'security-group',
   isWide: true,
@@ -159,7 +158,6 @@ export const CREATE_SECURITY_GROUP: Action<Managed> = createAction(FORM)
 export const SECURITY_GROUP_ACTIONS: readonly Action<SecurityGroup>[] = [
   editAction(FORM),
   deleteAction(
-    'security-group',
     deleteSecurityGroup,
     ({ status }: SecurityGroup) =>
       `no longer applies to ${countWithNoun(status.machineCount, 'VM')}; a VM that leaves its last group stays closed`,

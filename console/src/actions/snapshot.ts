@@ -1,8 +1,7 @@
 /** Defines the dialogs that restore, roll back to and delete volume snapshots. */
 import { localName, type Snapshot } from '@keelson/shared/model'
-import { callApi, deleteSnapshot, restoreSnapshot, rollbackSnapshot } from '@keelson/shared/web'
+import { deleteSnapshot, restoreSnapshot, rollbackSnapshot } from '@keelson/shared/web'
 import { bytes } from '../format.ts'
-import { cli } from '../forms/index.ts'
 import type { Action } from './action.ts'
 import { sameResource } from './preconditions.ts'
 
@@ -11,7 +10,6 @@ export const SNAPSHOT_ACTIONS: readonly Action<Snapshot>[] = [
     title: 'Restore',
     done: 'is restored',
     method: 'RestoreSnapshot',
-    commandOf: ({ meta }, { volume }) => cli('snapshot restore', [meta.name], { name: volume }),
     isForOne: true,
     fieldsOf: ([snapshot]) => [
       {
@@ -21,8 +19,8 @@ export const SNAPSHOT_ACTIONS: readonly Action<Snapshot>[] = [
         initial: `${localName(snapshot?.meta.name ?? '').slice(0, 54)}-restored`,
       },
     ],
-    async run({ meta, status }, { volume = '' }, dryRun) {
-      await callApi(restoreSnapshot, { snapshot: meta.name, volume, dryRun, ...sameResource(meta) })
+    async run({ meta, status }, { volume = '' }, { send }) {
+      await send(restoreSnapshot, { snapshot: meta.name, volume, ...sameResource(meta) })
       return `new volume ${volume}, ${bytes(status.sizeBytes)}`
     },
   },
@@ -30,12 +28,10 @@ export const SNAPSHOT_ACTIONS: readonly Action<Snapshot>[] = [
     title: 'Roll back',
     done: 'is rolled back',
     method: 'RollbackSnapshot',
-    commandOf: ({ meta }) => cli('snapshot rollback', [meta.name]),
     loses: true,
-    async run({ meta, spec }, _, dryRun, { requestId = '' }) {
-      await callApi(rollbackSnapshot, {
+    async run({ meta, spec }, _, { requestId = '', send }) {
+      await send(rollbackSnapshot, {
         snapshot: meta.name,
-        dryRun,
         requestId,
         ...sameResource(meta),
       })
@@ -47,10 +43,9 @@ export const SNAPSHOT_ACTIONS: readonly Action<Snapshot>[] = [
     title: 'Delete',
     done: 'is deleted',
     method: 'DeleteSnapshot',
-    commandOf: ({ meta }) => cli('snapshot delete', [meta.name]),
     loses: true,
-    async run({ meta }, _, dryRun) {
-      await callApi(deleteSnapshot, { name: meta.name, dryRun, ...sameResource(meta) })
+    async run({ meta }, _, { send }) {
+      await send(deleteSnapshot, { name: meta.name, ...sameResource(meta) })
       return 'permanently deleted'
     },
   },

@@ -29,7 +29,6 @@ export const useSavedKeyOptions: UseOptions = (values) =>
   )
 
 const FORM: ResourceForm<SshKey, { readonly sshKey?: SshKey }> = {
-  kind: 'SshKey',
   noun: 'SSH key',
   command: 'ssh-key',
   create: createSshKey,
@@ -54,5 +53,5 @@ export const CREATE_SSH_KEY: Action<Managed> = createAction(FORM)
 export const SSH_KEY_ACTIONS: readonly Action<SshKey>[] = [
   editAction(FORM),
   labelsAction('ssh-key'),
-  deleteAction('ssh-key', deleteSshKey, () => 'is removed; existing VMs still accept it'),
+  deleteAction(deleteSshKey, () => 'is removed; existing VMs still accept it'),
 ]

@@ -12,7 +12,6 @@ import type { Action, Managed } from './action.ts'
 import { createAction, deleteAction, editAction, type ResourceForm } from './resource.ts'
 
 const FORM: ResourceForm<StorageClass, GetStorageClassResponse> = {
-  kind: 'StorageClass',
   noun: 'storage class',
   command: 'class',
   isClusterWide: true,
@@ -137,5 +136,5 @@ export const CREATE_CLASS: Action<Managed> = createAction(FORM)
 /** Actions on existing storage classes. */
 export const CLASS_ACTIONS: readonly Action<StorageClass>[] = [
   editAction(FORM),
-  deleteAction('class', deleteStorageClass, () => 'is not used by any volume'),
+  deleteAction(deleteStorageClass, () => 'is not used by any volume'),
 ]

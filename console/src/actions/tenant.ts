@@ -1,27 +1,27 @@
 /** Defines the dialogs for existing tenants, such as changing a quota and deleting. */
 import type { Tenant } from '@keelson/shared/model'
-import { callApi, deleteTenant, updateTenant } from '@keelson/shared/web'
-import { cli } from '../forms/index.ts'
+import { deleteTenant, updateTenant } from '@keelson/shared/web'
 import type { Action } from './action.ts'
 import { sameResource, sameSpec } from './preconditions.ts'
 import { applyFormToQuota, quotaFields } from './quota.ts'
+import { specChanges } from './spec-changes.ts'
 
 export const TENANT_ACTIONS: readonly Action<Tenant>[] = [
   {
     title: 'Change quota',
     done: 'has its new quota',
     method: 'UpdateTenant',
-    commandOf: ({ meta }, { cpus, machines, memory, storage }) => {
-      const limits = { cpu: cpus, memory, storage, vms: machines }
-      const unbounded = Object.entries(limits).flatMap(([name, value]) => (value ? [] : name))
-      return cli('tenant update', [meta.name], { ...limits, unbounded })
-    },
     isElsewhere: true,
     isForOne: true,
     fieldsOf: (tenants) => tenants.flatMap(({ spec }) => quotaFields(spec.quota)),
-    async run({ meta, spec }, values, dryRun) {
+    async run({ meta, spec }, values, { send }) {
       const changed = { ...spec, quota: applyFormToQuota(spec.quota, values) }
-      await callApi(updateTenant, { name: meta.name, spec: changed, dryRun, ...sameSpec(meta) })
+      await send(updateTenant, {
+        name: meta.name,
+        ...specChanges(spec, changed),
+        ...sameSpec(meta),
+      })
+
       return "fits within the parent's quota; existing resources are kept"
     },
   },
@@ -29,10 +29,9 @@ export const TENANT_ACTIONS: readonly Action<Tenant>[] = [
     title: 'Delete',
     done: 'is deleted',
     method: 'DeleteTenant',
-    commandOf: ({ meta }) => cli('tenant delete', [meta.name]),
     isElsewhere: true,
-    async run({ meta }, _, dryRun) {
-      await callApi(deleteTenant, { name: meta.name, dryRun, ...sameResource(meta) })
+    async run({ meta }, _, { send }) {
+      await send(deleteTenant, { name: meta.name, ...sameResource(meta) })
       return 'owns nothing'
     },
   },

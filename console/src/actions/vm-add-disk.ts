@@ -8,11 +8,11 @@ import {
   getVolume,
   updateVirtualMachine,
 } from '@keelson/shared/web'
-import { applyCommand, type Values } from '../forms/index.ts'
+import type { Values } from '../forms/index.ts'
 import type { Action } from './action.ts'
 import { sameSpec } from './preconditions.ts'
 import { RemainingQuota } from './remaining-quota.tsx'
-import { ATTACH_VOLUME, deviceNameField } from './vm-edit.ts'
+import { ATTACH_VOLUME, attachRequest, deviceNameField } from './vm-edit.ts'
 import { STORAGE_FIELDS, volumeSpecOf } from './vm-fields.ts'
 
 /** Outweighs free space: without DRBD 9, a VM can use only volumes with a replica on its node. */
@@ -56,24 +56,17 @@ export const ADD_DISK: Action<VirtualMachine> = {
     { name: 'size', label: 'Size', kind: 'size', required: true, initial: '10GiB' },
     ...STORAGE_FIELDS,
   ],
-  async commandOf(vm, values) {
-    const { attach, create } = plan(vm, values)
-    return [
-      applyCommand('Volume', create, create.spec),
-      await ATTACH_VOLUME.commandOf?.(vm, attach),
-    ].join('\n')
-  },
-  async run(vm, values, dryRun, context) {
+  async run(vm, values, context) {
     const { attach, create } = plan(vm, values)
     await refuseExisting(attach.volume)
 
     // A VM that has changed would refuse the disk only after its volume was created.
     const unchanged = { name: vm.meta.name, runPolicy: vm.spec.runPolicy, ...sameSpec(vm.meta) }
     await callApi(updateVirtualMachine, { ...unchanged, dryRun: true })
-    await callApi(createVolume, { ...create, dryRun })
+    await context.send(createVolume, create)
 
     try {
-      if (!dryRun) await ATTACH_VOLUME.run(vm, attach, false, context)
+      await context.sendUnchecked(updateVirtualMachine, await attachRequest(vm, attach))
     } catch (cause) {
       throw new Error(
         `volume ${create.name} was created, but not attached: ${(cause as Error).message}`,

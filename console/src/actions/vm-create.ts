@@ -1,9 +1,13 @@
 /** The form that creates a VM with its disks, interfaces and floating IP. */
 import { qualifiedName } from '@keelson/shared/model'
-import { callApi, createVirtualMachine, getImage, getVmDefaults } from '@keelson/shared/web'
 import {
-  applyCommand,
-  cli,
+  type CreateVirtualMachineResponse,
+  callApi,
+  createVirtualMachine,
+  getImage,
+  getVmDefaults,
+} from '@keelson/shared/web'
+import {
   type Field,
   linesOf,
   nameField,
@@ -14,7 +18,7 @@ import {
   useVolumeOptions,
   type Values,
 } from '../forms/index.ts'
-import type { Action, Managed } from './action.ts'
+import type { Action, Managed, RunContext } from './action.ts'
 import { importCatalogImage, useBootImageOptions } from './catalog-image.ts'
 import { useGatewayOptions } from './floating-ip.ts'
 import { parseLabels, withMembership } from './label-changes.ts'
@@ -23,7 +27,7 @@ import { GROUPS_FIELD } from './security-group.ts'
 import { PUBLIC_KEYS_FIELD, useSavedKeyOptions } from './ssh-key.ts'
 import { DefaultsAndQuota } from './vm-defaults.tsx'
 import { computeFields, computeOf, STORAGE_FIELDS, volumeSpecOf } from './vm-fields.ts'
-import { assignFloatingIp, assignFloatingIpCommand } from './vm-floating-ip.ts'
+import { assignFloatingIp, checkFloatingIp } from './vm-floating-ip.ts'
 
 const MIB = 2 ** 20
 /** For an empty boot disk, on a cluster whose default is the image's size. */
@@ -245,6 +249,7 @@ async function requestOf(values: Values) {
     tenant,
     labels: withMembership(parseLabels(values.labels), linesOf(values.groups)),
     spec,
+    noDefaultNetwork: true,
   }
 }
 
@@ -256,51 +261,32 @@ export const CREATE_VM: Action<Managed> = {
   note: DefaultsAndQuota,
   makes: ({ name = '', tenant }) => `vm/${qualifiedName(tenant, name)}`,
   fieldsOf: () => FIELDS,
-  async commandOf(_, given) {
-    const values = await withDefaults(given)
-    const { spec, ...meta } = await requestOf(values)
-    return [
-      ...(needsImport(values) ? [cli('image create', [values.catalog!])] : []),
-      applyCommand('VirtualMachine', meta, spec),
-      ...(values.router ? [await assignFloatingIpCommand(values)] : []),
-    ].join('\n')
-  },
-  async run(_, given, dryRun, { signal }) {
+  async run(_, given, context) {
     const values = await withDefaults(given)
     const { catalog = '', name, router } = values
-    if (router) await assignFloatingIp(values, true)
+    if (router) await checkFloatingIp(values)
 
     if (needsImport(values)) {
       // A refusal after the download would leave the image behind. An empty disk stands in for it.
-      const blank = await requestOf({
-        ...values,
-        source: 'blank',
-        size: values.size || String(MIB),
-      })
-
-      await callApi(createVirtualMachine, { ...blank, noDefaultNetwork: true, dryRun: true })
-      if (dryRun) return `${name}: is placed after ${catalog} has been downloaded`
-
-      await importCatalogImage(catalog, signal)
+      const size = values.size || String(MIB)
+      const blank = await requestOf({ ...values, source: 'blank', size })
+      await callApi(createVirtualMachine, { ...blank, dryRun: true })
+      await importCatalogImage(catalog, context)
     }
 
-    const { placementReport, loginWarning, migrationWarning } = await callApi(
-      createVirtualMachine,
-      {
-        ...(await requestOf(values)),
-        noDefaultNetwork: true,
-        dryRun,
-      },
-    )
+    const send: RunContext['sendUnchecked'] = needsImport(values)
+      ? context.sendUnchecked
+      : context.send
 
-    const placement = placementReport?.summary ?? `${values.cpus} vCPU, ${values.memory}`
-    const summary = [`${name}: ${placement}`, migrationWarning, loginWarning]
-      .filter(Boolean)
-      .join('; ')
-    if (!router || dryRun) return summary
+    const response = await send(createVirtualMachine, await requestOf(values))
+    const summary = response
+      ? describe(values, response)
+      : `${name}: is placed after ${catalog} has been downloaded`
+    if (!router) return summary
 
     try {
-      return `${summary}; ${await assignFloatingIp(values, false)} reaches ${name}`
+      const address = await assignFloatingIp(values, context)
+      return address ? `${summary}; ${address} reaches ${name}` : summary
     } catch (cause) {
       throw new Error(
         `VM ${name} was created, but without a floating IP: ${(cause as Error).message}`,
@@ -308,4 +294,10 @@ export const CREATE_VM: Action<Managed> = {
       )
     }
   },
+}
+
+function describe({ cpus, memory, name }: Values, response: CreateVirtualMachineResponse): string {
+  const { loginWarning, migrationWarning, placementReport } = response
+  const placement = placementReport?.summary ?? `${cpus} vCPU, ${memory}`
+  return [`${name}: ${placement}`, migrationWarning, loginWarning].filter(Boolean).join('; ')
 }

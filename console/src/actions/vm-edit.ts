@@ -7,10 +7,8 @@ import {
   type VirtualMachineInterface,
   type VirtualMachineStartOrder,
 } from '@keelson/shared/model'
-import { callApi, callApiJson, getVirtualMachine, updateVirtualMachine } from '@keelson/shared/web'
+import { callApiJson, getVirtualMachine, updateVirtualMachine } from '@keelson/shared/web'
 import {
-  applyCommand,
-  cli,
   type Field,
   listOf,
   networkOptions,
@@ -19,9 +17,10 @@ import {
   type Values,
 } from '../forms/index.ts'
 import type { Action } from './action.ts'
-import { withEffects } from './consequences.ts'
 import { sameSpec } from './preconditions.ts'
 import { RemainingQuota } from './remaining-quota.tsx'
+import type { SpecChanges } from './spec-changes.ts'
+import { specChanges } from './spec-changes.ts'
 import { computeFields, computeOf } from './vm-fields.ts'
 
 interface Device {
@@ -32,7 +31,7 @@ interface Device {
 interface SpecJson {
   readonly displayName?: string
   readonly description?: string
-  readonly compute?: object
+  readonly compute?: { readonly memoryBytes?: string | number }
   readonly startOrder?: object | null
   readonly disks?: readonly Device[]
   readonly interfaces?: readonly Device[]
@@ -42,8 +41,9 @@ interface VmJson {
   readonly virtualMachine: { readonly spec: SpecJson }
 }
 
-interface SpecEdit
-  extends Pick<Action<VirtualMachine>, 'title' | 'target' | 'fieldsOf' | 'note' | 'commandOf'> {
+type UpdateRequest = SpecChanges & ReturnType<typeof sameSpec> & { readonly name: string }
+
+interface SpecEdit extends Pick<Action<VirtualMachine>, 'title' | 'target' | 'fieldsOf' | 'note'> {
   /** The top-level fields to replace. */
   readonly patch: (spec: SpecJson, values: Values) => SpecJson
   readonly describe: (values: Values) => string
@@ -52,32 +52,26 @@ interface SpecEdit
 const MBIT = 1_000_000
 const AGENT_ANSWERS = 'Its guest agent answers'
 
+async function updateRequest(
+  { meta }: VirtualMachine,
+  values: Values,
+  patch: SpecEdit['patch'],
+): Promise<UpdateRequest> {
+  const { name } = meta
+  const { spec } = (await callApiJson<VmJson>(getVirtualMachine, { name })).virtualMachine
+  return { name, ...specChanges(spec, { ...spec, ...patch(spec, values) }), ...sameSpec(meta) }
+}
+
 function specAction({ describe, patch, ...action }: SpecEdit): Action<VirtualMachine> {
   return {
     done: 'updated',
     method: 'UpdateVirtualMachine',
     isForOne: true,
     isElsewhere: true,
-    commandOf({ meta: { name, tenant }, spec }, values) {
-      // `apply` merges list items by name.
-      const namesOf = (devices: readonly Device[]): Device[] =>
-        devices.map((one) => ({ name: one.name }))
-
-      const outline = { disks: namesOf(spec.disks), interfaces: namesOf(spec.interfaces) }
-      return applyCommand('VirtualMachine', { name, tenant }, patch(outline, values))
-    },
     ...action,
-    async run({ meta }, values, dryRun) {
-      const { name } = meta
-      const { spec } = (await callApiJson<VmJson>(getVirtualMachine, { name })).virtualMachine
-      const response = await callApi(updateVirtualMachine, {
-        name,
-        spec: { ...spec, ...patch(spec, values) },
-        dryRun,
-        ...sameSpec(meta),
-      })
-
-      return withEffects([describe(values), response.warning].filter(Boolean).join('; '), response)
+    async run(vm, values, { send }) {
+      const response = await send(updateVirtualMachine, await updateRequest(vm, values, patch))
+      return [describe(values), response.warning].filter(Boolean).join('; ')
     },
   }
 }
@@ -132,8 +126,12 @@ export const RESIZE_VM: Action<VirtualMachine> = specAction({
     vms.flatMap(({ spec: { compute } }) =>
       computeFields(String(compute.vcpus), sizeValue(compute.memoryBytes)),
     ),
-  commandOf: ({ meta }, { cpus, memory }) => cli('vm update', [meta.name], { cpu: cpus, memory }),
-  patch: ({ compute }, values) => ({ compute: { ...compute, ...computeOf(values) } }),
+  patch({ compute }, values) {
+    // JSON has 64-bit numbers as text, and an unchanged size must compare as equal.
+    const changed = { ...compute, ...computeOf(values) }
+    const isSame = String(changed.memoryBytes) === compute?.memoryBytes
+    return { compute: isSame ? { ...changed, memoryBytes: compute.memoryBytes } : changed }
+  },
   describe: ({ cpus, memory }) =>
     `gets ${cpus} vCPU and ${memory}. Changes that cannot be hotplugged take effect at the next start.`,
 })
@@ -197,9 +195,24 @@ export const ORDER_VM: Action<VirtualMachine> = specAction({
   },
 })
 
-const VOLUME_OPTIONS: Values = { 'CD-ROM': ',cd', 'Read-only disk': ',ro' }
+function withDisk({ disks = [] }: SpecJson, { mode, name, volume = '' }: Values): SpecJson {
+  const added = {
+    name: name || localName(volume),
+    volume,
+    readOnly: mode !== '',
+    ...(mode === 'CD-ROM' && { bus: 'Sata' }),
+  }
 
-const ATTACH_BY_MANIFEST: Action<VirtualMachine> = specAction({
+  return { disks: [...disks, added] }
+}
+
+/** The request of `ATTACH_VOLUME`. */
+export function attachRequest(vm: VirtualMachine, values: Values): Promise<UpdateRequest> {
+  return updateRequest(vm, values, withDisk)
+}
+
+/** Adds a disk on an existing volume. */
+export const ATTACH_VOLUME: Action<VirtualMachine> = specAction({
   title: 'Attach volume',
   fieldsOf: ([vm]) => [
     {
@@ -224,36 +237,15 @@ const ATTACH_BY_MANIFEST: Action<VirtualMachine> = specAction({
       options: ['Read-only disk', 'CD-ROM'],
     },
   ],
-  patch: ({ disks = [] }, { mode, name, volume = '' }) => {
-    const added = {
-      name: name || localName(volume),
-      volume,
-      readOnly: mode !== '',
-      ...(mode === 'CD-ROM' && { bus: 'Sata' }),
-    }
-
-    return { disks: [...disks, added] }
-  },
+  patch: withDisk,
   describe: ({ name, volume }) => `gets ${volume} as ${name ? `the disk ${name}` : 'a disk'}`,
 })
-
-/** Adds a disk on an existing volume. */
-export const ATTACH_VOLUME: Action<VirtualMachine> = {
-  ...ATTACH_BY_MANIFEST,
-  // A manifest has to name the disk, whereas a volume without a name gets its former one back.
-  commandOf(vm, values) {
-    const { mode = '', name, volume } = values
-    if (name) return ATTACH_BY_MANIFEST.commandOf!(vm, values)
-    return cli('vm update', [vm.meta.name], { volume: `${volume}${VOLUME_OPTIONS[mode] ?? ''}` })
-  },
-}
 
 /** Detaches a disk and keeps its volume. */
 export const detachDisk = (disk: string): Action<VirtualMachine> =>
   specAction({
     title: 'Detach',
     target: `disk ${disk}`,
-    commandOf: ({ meta }) => cli('vm update', [meta.name], { detach: disk }),
     patch: ({ disks = [] }) => ({ disks: disks.filter(({ name }) => name !== disk) }),
     describe: () => `loses the disk ${disk}; its volume is kept. Unmount it in the guest first.`,
   })
@@ -326,7 +318,6 @@ export const interfaceActions = ({
   specAction({
     title: 'Remove',
     target: `interface ${name}`,
-    commandOf: ({ meta }) => cli('vm update', [meta.name], { unplug: name }),
     patch: ({ interfaces = [] }) => ({ interfaces: interfaces.filter((one) => one.name !== name) }),
     describe: () => `loses the interface ${name} and its addresses`,
   }),

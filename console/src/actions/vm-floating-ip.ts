@@ -7,10 +7,18 @@ import {
   createFloatingIp,
   getFloatingIp,
   getRouter,
+  type Method,
   updateFloatingIp,
 } from '@keelson/shared/web'
-import { applyCommand, linesOf, type Values } from '../forms/index.ts'
+import { linesOf, type Values } from '../forms/index.ts'
+import type { RunContext } from './action.ts'
 import { sameSpec } from './preconditions.ts'
+import { specChanges } from './spec-changes.ts'
+
+type Assignment = readonly [
+  Method<object, { readonly floatingIp?: FloatingIp | undefined }>,
+  object,
+]
 
 /** The external network of the chosen router. Throws unless the router can reach the VM. */
 async function externalNetwork({ networks, router: name = '' }: Values): Promise<string> {
@@ -35,39 +43,37 @@ async function findReservation(name: string, tenant: string): Promise<FloatingIp
   }
 }
 
-/** Returns the address. A dry run leaves the VM out, because it does not exist yet. */
-export async function assignFloatingIp(values: Values, dryRun: boolean): Promise<string> {
+/** The request that gives the address to a VM, or leaves it unassigned. */
+async function planAssignment(values: Values, virtualMachine: string): Promise<Assignment> {
   const { name = '', tenant = '' } = values
   const network = await externalNetwork(values)
-  const virtualMachine = dryRun ? '' : qualifiedName(tenant, name)
-
   const existing = await findReservation(name, tenant)
-  if (!existing) {
-    const request = { name, tenant, spec: { network, virtualMachine }, dryRun }
-    return (await callApi(createFloatingIp, request)).floatingIp!.status.address
-  }
+  if (!existing) return [createFloatingIp, { name, tenant, spec: { network, virtualMachine } }]
 
   // An earlier VM of this name has left its reservation behind.
-  const { meta, spec, status } = existing
+  const { meta, spec } = existing
   if (spec.virtualMachine !== '' || spec.network !== network) {
     throw new Error(
       `floating IP ${name} exists for another VM or network; create the VM without one, and add it afterward`,
     )
   }
 
-  await callApi(updateFloatingIp, {
-    name: meta.name,
-    spec: { ...spec, virtualMachine },
-    dryRun,
-    ...sameSpec(meta),
-  })
-
-  return status.address
+  const changes = specChanges(spec, { ...spec, virtualMachine })
+  return [updateFloatingIp, { name: meta.name, ...changes, ...sameSpec(meta) }]
 }
 
-/** The equivalent CLI command. */
-export async function assignFloatingIpCommand(values: Values): Promise<string> {
-  const { name = '', tenant } = values
-  const spec = { network: await externalNetwork(values), virtualMachine: name }
-  return applyCommand('FloatingIp', { name, tenant }, spec)
+/** Throws if the address cannot be had. The VM is left out, because it does not exist yet. */
+export async function checkFloatingIp(values: Values): Promise<void> {
+  const [method, request] = await planAssignment(values, '')
+  await callApi(method, { ...request, dryRun: true })
+}
+
+/** Returns the address, except in a dry run. */
+export async function assignFloatingIp(
+  values: Values,
+  { sendUnchecked }: RunContext,
+): Promise<string | undefined> {
+  const { name = '', tenant = '' } = values
+  const [method, request] = await planAssignment(values, qualifiedName(tenant, name))
+  return (await sendUnchecked(method, request))?.floatingIp?.status.address
 }

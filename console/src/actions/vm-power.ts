@@ -6,9 +6,7 @@ import {
   powerVirtualMachine,
   updateVirtualMachine,
 } from '@keelson/shared/web'
-import { cli } from '../forms/index.ts'
 import type { Action } from './action.ts'
-import { withEffects } from './consequences.ts'
 import { sameResource, sameSpec } from './preconditions.ts'
 
 function powerAction(
@@ -25,25 +23,23 @@ function powerAction(
     method: 'PowerVirtualMachine',
     ...(force && { isDestructive: true }),
     ...(runPolicy && { isElsewhere: true }),
-    commandOf: ({ meta }) => cli(`vm ${action.toLowerCase()}`, [meta.name], { force }),
-    async run({ meta }, _, dryRun) {
+    async run({ meta }, _, { send }) {
       const { name } = meta
       const { spec, status } = (await callApi(getVirtualMachine, { name })).virtualMachine!
       const isHeld = status.conditions.some(({ type }) => type === 'Held')
       const isLibvirt = status.engine ? status.engine.name === 'libvirt' : isHeld
 
       if (runPolicy && !(spec.runPolicy === 'Manual' && isLibvirt)) {
-        const request = { name, runPolicy, dryRun, ...grace, ...sameSpec(meta) }
-        const response = await callApi(updateVirtualMachine, request)
-        return withEffects(response.warning ?? effect, response)
+        const request = { name, runPolicy, ...grace, ...sameSpec(meta) }
+        const response = await send(updateVirtualMachine, request)
+        return response.warning ?? effect
       }
 
       const seenStarts = status.starts ?? 0
-      await callApi(powerVirtualMachine, {
+      await send(powerVirtualMachine, {
         name,
         action,
         seenStarts,
-        dryRun,
         ...grace,
         ...sameResource(meta),
       })

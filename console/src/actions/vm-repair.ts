@@ -1,16 +1,14 @@
 /** Defines the dialogs that reinstall a VM, enter and leave rescue mode, and reset a password. */
 import type { VirtualMachine } from '@keelson/shared/model'
 import {
-  callApi,
   reinstallVirtualMachine,
   rescueVirtualMachine,
   resetVirtualMachinePassword,
   unrescueVirtualMachine,
 } from '@keelson/shared/web'
-import { cli, type Field, linesOf, shellQuote, type Values } from '../forms/index.ts'
-import type { Action } from './action.ts'
+import { type Field, linesOf, type Values } from '../forms/index.ts'
+import type { Action, RunContext } from './action.ts'
 import { importCatalogImage, useBootImageOptions } from './catalog-image.ts'
-import { withDeletedSnapshots, withEffects } from './consequences.ts'
 
 const IMAGE_FIELD: Field = {
   name: 'image',
@@ -44,30 +42,15 @@ function restartRequest({ meta }: VirtualMachine, { force }: Values): RestartReq
   return { name: meta.name, expectedUid: meta.uid, ...(force === 'yes' && { graceSeconds: 0 }) }
 }
 
-function imageCommand(verb: string, { meta }: VirtualMachine, values: Values): string {
-  const keys = linesOf(values.keys)
-  const command = cli(verb, [meta.name], {
-    image: values.image,
-    'keep-volume': values.keep === 'yes',
-    force: values.force === 'yes',
-    'ssh-key': keys.length > 0 && '/dev/stdin',
-  })
-  if (keys.length === 0) return command
-  return `printf '%s\\n' ${keys.map(shellQuote).join(' ')} | ${command}`
-}
+/** Downloads a catalog image first. A request that names it cannot be checked before then. */
+async function senderFor(
+  { catalog, image }: Values,
+  context: RunContext,
+): Promise<RunContext['sendUnchecked']> {
+  if (!catalog || catalog !== image) return context.send
 
-/** Downloads a catalog image before the action runs. */
-function withImport(run: Action<VirtualMachine>['run']): Action<VirtualMachine>['run'] {
-  return async (vm, values, dryRun, context) => {
-    const { catalog, image } = values
-    if (catalog && catalog === image) {
-      if (dryRun) return `is checked after ${catalog} has been downloaded`
-
-      await importCatalogImage(catalog, context.signal)
-    }
-
-    return run(vm, values, dryRun, context)
-  }
+  await importCatalogImage(catalog, context)
+  return context.sendUnchecked
 }
 
 const RESET_PASSWORD: Action<VirtualMachine> = {
@@ -94,10 +77,9 @@ const RESET_PASSWORD: Action<VirtualMachine> = {
       errorPattern: /^password:/,
     },
   ],
-  commandOf: ({ meta }, { user }) => cli('vm password set', [meta.name], { user }),
-  async run({ meta }, { password = '', user = '' }, dryRun) {
-    const request = { name: meta.name, expectedUid: meta.uid, user, password, dryRun }
-    await callApi(resetVirtualMachinePassword, request)
+  async run({ meta }, { password = '', user = '' }, { send }) {
+    const request = { name: meta.name, expectedUid: meta.uid, user, password }
+    await send(resetVirtualMachinePassword, request)
     return `a new password for ${user}`
   },
 }
@@ -113,16 +95,17 @@ const RESCUE: Action<VirtualMachine> = {
     KEYS_FIELD,
     FORCE_FIELD,
   ],
-  commandOf: (vm, values) => imageCommand('vm rescue enable', vm, values),
-  run: withImport(async (vm, values, dryRun) => {
+  async run(vm, values, context) {
     const { image = '', keys } = values
-    const request = { ...restartRequest(vm, values), image, sshKeys: linesOf(keys), dryRun }
-    const response = await callApi(rescueVirtualMachine, request)
-    return withEffects(
-      `boots a temporary disk with ${image}; its own disks stay attached`,
-      response,
-    )
-  }),
+    const send = await senderFor(values, context)
+    await send(rescueVirtualMachine, {
+      ...restartRequest(vm, values),
+      image,
+      sshKeys: linesOf(keys),
+    })
+
+    return `boots a temporary disk with ${image}; its own disks stay attached`
+  },
 }
 
 const UNRESCUE: Action<VirtualMachine> = {
@@ -132,15 +115,12 @@ const UNRESCUE: Action<VirtualMachine> = {
   isForOne: true,
   appliesTo: ({ status }) => status.rescue !== undefined,
   fieldsOf: () => [FORCE_FIELD],
-  commandOf: ({ meta }, { force }) =>
-    cli('vm rescue disable', [meta.name], { force: force === 'yes' }),
-  async run(vm, values, dryRun) {
-    const response = await callApi(unrescueVirtualMachine, {
+  async run(vm, values, { send }) {
+    await send(unrescueVirtualMachine, {
       ...restartRequest(vm, values),
-      dryRun,
     })
 
-    return withEffects('the rescue system is shut down, and its disk is deleted', response)
+    return 'the rescue system is shut down, and its disk is deleted'
   },
 }
 
@@ -154,25 +134,28 @@ const REINSTALL: Action<VirtualMachine> = {
   fieldsOf: () => [
     { ...IMAGE_FIELD, hint: 'It replaces all data on the boot disk.' },
     KEYS_FIELD,
-    { name: 'keep', label: 'Keep the old boot disk as a volume', kind: 'flag' },
+    {
+      name: 'keep',
+      flag: 'keep-volume',
+      label: 'Keep the old boot disk as a volume',
+      kind: 'flag',
+    },
     FORCE_FIELD,
   ],
-  commandOf: (vm, values) => imageCommand('vm reinstall', vm, values),
-  run: withImport(async (vm, values, dryRun, { requestId = '' }) => {
+  async run(vm, values, context) {
     const { image = '', keep, keys } = values
-    const { deletedVolumes, deletions, effects } = await callApi(reinstallVirtualMachine, {
+    const send = await senderFor(values, context)
+    const response = await send(reinstallVirtualMachine, {
       ...restartRequest(vm, values),
       image,
       sshKeys: linesOf(keys),
       keepVolume: keep === 'yes',
-      requestId,
-      dryRun,
+      requestId: context.requestId ?? '',
     })
 
-    const losses = deletedVolumes.map((volume) => `volume ${volume} is deleted`)
-    const outcome = [`gets a new boot disk with ${image}`, ...losses].join('; ')
-    return withEffects(withDeletedSnapshots(outcome, deletions), { effects })
-  }),
+    const losses = (response?.deletedVolumes ?? []).map((volume) => `volume ${volume} is deleted`)
+    return [`gets a new boot disk with ${image}`, ...losses].join('; ')
+  },
 }
 
 export const REPAIR_ACTIONS: readonly Action<VirtualMachine>[] = [

@@ -7,17 +7,15 @@ import {
   type VmSnapshot,
 } from '@keelson/shared/model'
 import {
-  callApi,
   cloneVirtualMachine,
   createVmSnapshot,
   deleteVmSnapshot,
   rollbackVirtualMachine,
 } from '@keelson/shared/web'
 import { countWithNoun, formatDateTime } from '../format.ts'
-import { cli, linesOf, nameField, useClassOptions } from '../forms/index.ts'
+import { linesOf, nameField, useClassOptions } from '../forms/index.ts'
 import type { Action, Managed } from './action.ts'
-import { withEffects } from './consequences.ts'
-import { formatLabels, withMembership } from './label-changes.ts'
+import { withMembership } from './label-changes.ts'
 import { RemainingQuota } from './remaining-quota.tsx'
 import { deleteAction } from './resource.ts'
 import { GROUPS_FIELD } from './security-group.ts'
@@ -34,13 +32,11 @@ export const SNAPSHOT_VM: Action<VirtualMachine> = {
   fieldsOf: ([vm]) => [
     nameField('snapshot', nameAfter(vm, new Date().toISOString().slice(0, 19).replace(/\D/g, ''))),
   ],
-  commandOf: ({ meta }, { name = '' }) => cli('vm snapshot create', [meta.name, name]),
-  async run({ meta }, { name = '' }, dryRun) {
-    const { vmSnapshot } = await callApi(createVmSnapshot, {
+  async run({ meta }, { name = '' }, { send }) {
+    const { vmSnapshot } = await send(createVmSnapshot, {
       name,
       virtualMachine: meta.name,
       expectedSourceUid: meta.uid,
-      dryRun,
     })
 
     return `${name}: ${countWithNoun(vmSnapshot?.status.disks.length ?? 0, 'disk')} of ${meta.name} at one point in time`
@@ -73,26 +69,14 @@ function cloneAction<Row extends Managed>(sourceOf: (row: Row) => CloneSource): 
       },
       { name: 'start', label: 'Start the clone', kind: 'flag' },
     ],
-    commandOf(row, { groups, name, start, storageClass }) {
-      const label = formatLabels(withMembership({}, linesOf(groups)))
-      const { snapshot, virtualMachine } = sourceOf(row)
-      return cli('vm clone', [virtualMachine], {
-        name,
-        class: storageClass,
-        label,
-        snapshot,
-        start: start === 'yes',
-      })
-    },
-    async run(row, { groups, name = '', start, storageClass = '' }, dryRun) {
+    async run(row, { groups, name = '', start, storageClass = '' }, { send }) {
       const labels = withMembership({}, linesOf(groups))
-      const { notes } = await callApi(cloneVirtualMachine, {
+      const { notes } = await send(cloneVirtualMachine, {
         ...sourceOf(row),
         name,
         labels,
         storageClass,
         start: start === 'yes',
-        dryRun,
       })
 
       const outcome = `${name}: a copy of ${row.meta.name} with new addresses and a new cloud-init identity`
@@ -122,21 +106,18 @@ export const VM_SNAPSHOT_ACTIONS: readonly Action<VmSnapshot>[] = [
         initial: 'yes',
       },
     ],
-    commandOf: ({ meta, spec }, { restart }) =>
-      cli('vm rollback', [spec.virtualMachine, meta.name], { restart: restart === 'yes' }),
-    async run({ meta, spec, status }, { restart }, dryRun, { requestId = '' }) {
-      const { effects, overwrittenVolumes } = await callApi(rollbackVirtualMachine, {
+    async run({ meta, spec, status }, { restart }, { requestId = '', send }) {
+      const { overwrittenVolumes } = await send(rollbackVirtualMachine, {
         name: spec.virtualMachine,
         expectedUid: status.vmUid,
         snapshot: meta.name,
         restart: restart === 'yes',
-        dryRun,
         requestId,
       })
 
       const volumes = overwrittenVolumes.length > 0 ? ` (${overwrittenVolumes.join(', ')})` : ''
       const loss = `data that ${spec.virtualMachine} wrote after ${formatDateTime(meta.createdAt)} UTC is lost`
-      return withEffects(`${meta.name}: ${loss}${volumes}`, { effects })
+      return `${meta.name}: ${loss}${volumes}`
     },
   },
   cloneAction(({ meta, spec, status }: VmSnapshot) => ({
@@ -144,5 +125,5 @@ export const VM_SNAPSHOT_ACTIONS: readonly Action<VmSnapshot>[] = [
     expectedUid: status.vmUid,
     snapshot: meta.name,
   })),
-  { ...deleteAction('vm snapshot', deleteVmSnapshot, () => 'permanently deleted'), loses: true },
+  { ...deleteAction(deleteVmSnapshot, () => 'permanently deleted'), loses: true },
 ]

@@ -12,7 +12,6 @@ import {
 import {
   addReplica,
   attachVolume,
-  callApi,
   cloneVolume,
   createSnapshot,
   deleteVolume,
@@ -25,9 +24,8 @@ import {
   verifyVolume,
 } from '@keelson/shared/web'
 import { bytes, countWithNoun } from '../format.ts'
-import { cli, listOf, useClassOptions } from '../forms/index.ts'
+import { listOf, useClassOptions } from '../forms/index.ts'
 import type { Action, Field } from './action.ts'
-import { withDeletedSnapshots } from './consequences.ts'
 import { IMAGE_FROM_VOLUME } from './image.ts'
 import { sameResource, sameSpec } from './preconditions.ts'
 import { protectionActions } from './protection.ts'
@@ -63,8 +61,6 @@ const snapshot: Action<Volume> = {
   title: 'Snapshot',
   done: 'has a snapshot',
   method: 'CreateSnapshot',
-  commandOf: ({ meta }, { end = '' }) =>
-    cli('snapshot create', [nameWith(meta.name, end)], { volume: meta.name }),
   fieldsOf: () => [
     {
       name: 'end',
@@ -74,9 +70,9 @@ const snapshot: Action<Volume> = {
       hint: 'Appended to the name of the volume.',
     },
   ],
-  async run({ meta }, { end = '' }, dryRun) {
+  async run({ meta }, { end = '' }, { send }) {
     const name = nameWith(meta.name, end)
-    await callApi(createSnapshot, { name, volume: meta.name, expectedSourceUid: meta.uid, dryRun })
+    await send(createSnapshot, { name, volume: meta.name, expectedSourceUid: meta.uid })
     return `snapshot ${name}`
   },
 }
@@ -86,15 +82,14 @@ export const GROW_VOLUME: Action<Volume> = {
   title: 'Grow',
   done: 'grows',
   method: 'ResizeVolume',
-  commandOf: ({ meta }, { size }) => cli('volume update', [meta.name], { size }),
   fieldsOf: (volumes) => {
     const largest = Math.max(...volumes.map(({ spec }) => spec.sizeBytes))
     const initial = `${Math.ceil((largest * 1.5) / 2 ** 30)}GiB`
     return [{ name: 'size', label: 'New size', kind: 'size', initial }]
   },
-  async run({ meta, spec }, { size = '' }, dryRun) {
+  async run({ meta, spec }, { size = '' }, { send }) {
     const sizeBytes = parseSize(size)
-    await callApi(resizeVolume, { name: meta.name, sizeBytes, dryRun, ...sameSpec(meta) })
+    await send(resizeVolume, { name: meta.name, sizeBytes, ...sameSpec(meta) })
     return `from ${bytes(spec.sizeBytes)} to ${bytes(sizeBytes)}`
   },
 }
@@ -103,21 +98,18 @@ const move: Action<Volume> = {
   title: 'Move',
   done: 'moves',
   method: 'MoveReplica',
-  commandOf: ({ meta }, { from, to }) =>
-    cli('volume replica migrate', [meta.name], { node: from, to }),
   fieldsOf: (volumes) => [sharedNode('from', 'Replica on')(volumes), toNode],
-  async run({ meta }, { from = '', to = '' }, dryRun) {
+  async run({ meta }, { from = '', to = '' }, { send }) {
     const question = {
       volume: meta.name,
       fromNode: from,
       toNode: to,
-      dryRun,
       requireDetached: true,
       ...sameResource(meta),
     }
 
-    const { deletions, placementReport } = await callApi(moveReplica, question)
-    return withDeletedSnapshots(place(placementReport, `away from ${from}`), deletions)
+    const { placementReport } = await send(moveReplica, question)
+    return place(placementReport, `away from ${from}`)
   },
 }
 
@@ -125,15 +117,6 @@ const migrate: Action<Volume> = {
   title: 'Change storage',
   done: 'is being migrated',
   method: 'MigrateVolume',
-  commandOf: ({ meta }, { encrypted, leave, nodes, pool, replicas, storageClass }) =>
-    cli('volume migrate', [meta.name], {
-      class: storageClass,
-      node: listOf(nodes),
-      pool,
-      replicas,
-      encrypted: encrypted === 'yes',
-      'leave-snapshots': leave === 'yes',
-    }),
   fieldsOf: () => [
     {
       name: 'storageClass',
@@ -163,24 +146,28 @@ const migrate: Action<Volume> = {
     { name: 'encrypted', label: 'Use only encrypted pools', kind: 'flag' },
     {
       name: 'leave',
+      flag: 'leave-snapshots',
       label: 'Leave snapshots in the old pool, and delete scheduled ones',
       kind: 'flag',
     },
   ],
-  async run({ meta }, { encrypted, leave, nodes, pool = '', replicas, storageClass = '' }, dryRun) {
+  async run(
+    { meta },
+    { encrypted, leave, nodes, pool = '', replicas, storageClass = '' },
+    { send },
+  ) {
     const request = {
       volume: meta.name,
       storageClass,
       pool,
       nodes: listOf(nodes),
-      replicas: Number(replicas ?? 0),
+      ...(replicas && { replicas: Number(replicas) }),
       encrypted: encrypted === 'yes',
       leaveSnapshots: leave === 'yes',
-      dryRun,
       ...sameResource(meta),
     }
 
-    const { summary, warnings } = await callApi(migrateVolume, request)
+    const { summary, warnings } = await send(migrateVolume, request)
     return [summary, ...warnings].join('; ')
   },
 }
@@ -189,13 +176,11 @@ const addCopy: Action<Volume> = {
   title: 'Add replica',
   done: 'gets a replica',
   method: 'AddReplica',
-  commandOf: ({ meta }, { to }) => cli('volume replica add', [meta.name], { node: to }),
   fieldsOf: () => [toNode],
-  async run({ meta }, { to = '' }, dryRun) {
-    const { placementReport } = await callApi(addReplica, {
+  async run({ meta }, { to = '' }, { send }) {
+    const { placementReport } = await send(addReplica, {
       volume: meta.name,
       node: to,
-      dryRun,
       ...sameResource(meta),
     })
 
@@ -207,17 +192,15 @@ const removeCopy: Action<Volume> = {
   title: 'Remove replica',
   done: 'has one replica fewer',
   method: 'RemoveReplica',
-  commandOf: ({ meta }, { node }) => cli('volume replica remove', [meta.name], { node }),
   fieldsOf: (volumes) => [sharedNode('node', 'Replica on')(volumes)],
-  async run({ meta }, { node = '' }, dryRun) {
-    const { deletions } = await callApi(removeReplica, {
+  async run({ meta }, { node = '' }, { send }) {
+    await send(removeReplica, {
       volume: meta.name,
       node,
-      dryRun,
       ...sameResource(meta),
     })
 
-    return withDeletedSnapshots(`removes the replica on ${node}`, deletions)
+    return `removes the replica on ${node}`
   },
 }
 
@@ -225,7 +208,6 @@ const attach: Action<Volume> = {
   title: 'Attach',
   done: 'is attached',
   method: 'AttachVolume',
-  commandOf: ({ meta }, { node }) => cli('volume attach', [meta.name], { node }),
   fieldsOf: ([volume]) => [
     {
       name: 'node',
@@ -234,8 +216,8 @@ const attach: Action<Volume> = {
       initial: volume ? (nodesOf(volume)[0] ?? '') : '',
     },
   ],
-  async run({ meta }, { node = '' }, dryRun) {
-    await callApi(attachVolume, { volume: meta.name, node, dryRun, ...sameResource(meta) })
+  async run({ meta }, { node = '' }, { send }) {
+    await send(attachVolume, { volume: meta.name, node, ...sameResource(meta) })
     return `becomes writable on ${node}`
   },
 }
@@ -244,9 +226,8 @@ const detach: Action<Volume> = {
   title: 'Detach',
   done: 'is detached',
   method: 'DetachVolume',
-  commandOf: ({ meta }) => cli('volume detach', [meta.name]),
-  async run({ meta, status: { attachments = [] } }, _, dryRun) {
-    await callApi(detachVolume, { volume: meta.name, dryRun, ...sameResource(meta) })
+  async run({ meta, status: { attachments = [] } }, _, { send }) {
+    await send(detachVolume, { volume: meta.name, ...sameResource(meta) })
     return attachments.length === 0
       ? 'is not attached'
       : `no longer used on ${attachments.map(({ node }) => node).join(', ')}`
@@ -257,9 +238,8 @@ const verify: Action<Volume> = {
   title: 'Verify replicas',
   done: 'is being verified',
   method: 'VerifyVolume',
-  commandOf: ({ meta }) => cli('volume verify', [meta.name]),
-  async run({ meta, spec }, _, dryRun) {
-    await callApi(verifyVolume, { volume: meta.name, dryRun, ...sameResource(meta) })
+  async run({ meta, spec }, _, { send }) {
+    await send(verifyVolume, { volume: meta.name, ...sameResource(meta) })
     return `reads all ${bytes(spec.sizeBytes)} of each replica, changes nothing`
   },
 }
@@ -268,15 +248,13 @@ const resolve: Action<Volume> = {
   title: 'Resolve split brain',
   done: 'is resynchronizing',
   method: 'ResolveSplitBrain',
-  commandOf: ({ meta }, { node }) => cli('volume resolve', [meta.name], { discard: node }),
   loses: true,
   isForOne: true,
   fieldsOf: (volumes) => [sharedNode('node', 'Discard the changes of')(volumes)],
-  async run({ meta }, { node = '' }, dryRun) {
-    await callApi(resolveSplitBrain, {
+  async run({ meta }, { node = '' }, { send }) {
+    await send(resolveSplitBrain, {
       volume: meta.name,
       discardNode: node,
-      dryRun,
       ...sameResource(meta),
     })
 
@@ -288,7 +266,6 @@ const clone: Action<Volume> = {
   title: 'Clone',
   done: 'is cloned',
   method: 'CloneVolume',
-  commandOf: ({ meta }, { name }) => cli('volume clone', [meta.name], { name }),
   isForOne: true,
   fieldsOf: ([volume]) => [
     {
@@ -298,8 +275,8 @@ const clone: Action<Volume> = {
       initial: nameWith(volume?.meta.name ?? '', 'copy'),
     },
   ],
-  async run({ meta, spec }, { name = '' }, dryRun) {
-    await callApi(cloneVolume, { volume: meta.name, name, dryRun, ...sameResource(meta) })
+  async run({ meta, spec }, { name = '' }, { send }) {
+    await send(cloneVolume, { volume: meta.name, name, ...sameResource(meta) })
     return `${name}, ${bytes(spec.sizeBytes)}`
   },
 }
@@ -308,20 +285,15 @@ const remove: Action<Volume> = {
   title: 'Delete',
   done: 'is deleted',
   method: 'DeleteVolume',
-  commandOf: ({ meta }) => cli('volume delete', [meta.name]),
   loses: true,
-  async run({ meta, spec, status }, _, dryRun) {
-    const { deletions } = await callApi(deleteVolume, {
+  async run({ meta, spec, status }, _, { send }) {
+    await send(deleteVolume, {
       name: meta.name,
-      dryRun,
       ...sameResource(meta),
     })
 
     const copies = status.replicas.filter(isDiskful).length
-    return withDeletedSnapshots(
-      `${bytes(spec.sizeBytes)} with ${countWithNoun(copies, 'replica')}, permanently deleted`,
-      deletions,
-    )
+    return `${bytes(spec.sizeBytes)} with ${countWithNoun(copies, 'replica')}, permanently deleted`
   },
 }
 

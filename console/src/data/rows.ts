@@ -14,6 +14,7 @@ export interface PagedListRequest {
   readonly countTotal?: boolean
   /** Only for volumes and operations. */
   readonly hideInternal?: boolean
+  readonly matchDisplayName?: boolean
 }
 
 /** What every List answer has. */

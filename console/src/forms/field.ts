@@ -59,6 +59,8 @@ export interface Field {
   readonly validate?: (value: string) => unknown
   /** A dry run error that matches is shown at this field. */
   readonly errorPattern?: RegExp
+  /** The CLI flag by which the coordinator's messages name this field, such as "restart". */
+  readonly flag?: string
   /** While false, the field is hidden and submitted as "". */
   readonly when?: (values: Values) => boolean
 }

@@ -1,5 +1,5 @@
-/** Declarative forms: fields, validation, option lists and the equivalent CLI command. */
-export * from './command.ts'
+/** Declarative forms: fields, validation and option lists. */
+export { sizeValue } from '../commands/index.ts'
 export * from './common-fields.ts'
 export * from './field.ts'
 export * from './fields.tsx'

@@ -18,12 +18,6 @@ export const listOf = (value = ''): string[] => value.split(/[\s,]+/).filter(Boo
 /** The rows of a `rows` field, whose value is a JSON array. */
 export const rowsOf = (value = ''): Values[] => JSON.parse(value || '[]')
 
-/** A size that `parseSize` reads back exactly. */
-export function sizeValue(sizeBytes: number): string {
-  if (sizeBytes % 2 ** 30 === 0) return `${sizeBytes / 2 ** 30}GiB`
-  return sizeBytes % 2 ** 20 === 0 ? `${sizeBytes / 2 ** 20}MiB` : String(sizeBytes)
-}
-
 const chosenFiles: File[] = []
 
 /** The value of a `file` field: a handle for `fileOf`. */

@@ -87,6 +87,7 @@ const SOURCES: readonly UseResults[] = [
     noun: 'VM',
     page: 'machines',
     rowsOf: ({ virtualMachines }) => virtualMachines,
+    request: { matchDisplayName: true },
     addressFields: [
       'status.interfaces.ipAddresses',
       'status.interfaces.observedIpAddresses',

@@ -2,10 +2,10 @@
 import type { AuditEntry, AuditOutcome } from '@keelson/shared/model'
 import { listAuditEntries } from '@keelson/shared/web'
 import type { JSX } from 'preact'
+import { cli } from '../commands/index.ts'
 import { type Column, CopyCommand, QueryView, Section, State, Table } from '../components/index.ts'
 import { useQuery } from '../data/index.ts'
 import { countWithNoun } from '../format.ts'
-import { cli } from '../forms/index.ts'
 import { type HashRoute, setQuery } from '../route.ts'
 
 const OUTCOMES: readonly AuditOutcome[] = ['Succeeded', 'Denied', 'Failed']

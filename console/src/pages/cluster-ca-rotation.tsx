@@ -1,9 +1,9 @@
 /** Defines the dialog that starts a CA rotation, once its key for the state archive is saved. */
-import { callApi, rotateCa } from '@keelson/shared/web'
+import { rotateCa } from '@keelson/shared/web'
 import type { JSX } from 'preact'
 import type { Action, Managed } from '../actions/index.ts'
 import { useStatus } from '../data/index.ts'
-import { cli, randomKey } from '../forms/index.ts'
+import { randomKey } from '../forms/index.ts'
 
 /** The action for one rotation, with a secret of its own. */
 export function createRotation(): Action<Managed> {
@@ -16,9 +16,8 @@ export function createRotation(): Action<Managed> {
       { name: 'isKeySaved', label: 'Key saved outside the cluster', kind: 'flag', required: true },
     ],
     note: () => <ArchiveKey secret={secret} />,
-    commandOf: () => cli('cluster ca rotate', []),
-    async run(_, __, dryRun) {
-      await callApi(rotateCa, { archiveSecret: secret, dryRun })
+    async run(_, __, { send }) {
+      await send(rotateCa, { archiveSecret: secret })
       return 'Nodes move to a new CA. Clients keep working until you retire the old one.'
     },
   }

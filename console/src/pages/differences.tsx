@@ -1,12 +1,11 @@
 /** Shows what the nodes of a cluster on hold have that its state lacks, and ends the hold. */
 import type { StateDifference } from '@keelson/shared/model'
-import { acceptDifferences, callApi, getDifferences } from '@keelson/shared/web'
+import { acceptDifferences, getDifferences } from '@keelson/shared/web'
 import type { JSX } from 'preact'
 import { type Action, ActionButtons, type Managed } from '../actions/index.ts'
 import { type Column, Section, Table } from '../components/index.ts'
 import { useQuery } from '../data/index.ts'
 import { countWithNoun } from '../format.ts'
-import { cli } from '../forms/index.ts'
 
 /** The report that the page shows. */
 interface Shown extends Managed {
@@ -21,13 +20,18 @@ const ACCEPT: Action<Shown> = {
   loses: true,
   fieldsOf: ([shown]) =>
     shown?.missingNodes.length
-      ? [{ name: 'areOff', label: `Powered off: ${shown.missingNodes.join(', ')}`, kind: 'flag' }]
+      ? [
+          {
+            name: 'areOff',
+            flag: 'off',
+            label: `Powered off: ${shown.missingNodes.join(', ')}`,
+            kind: 'flag',
+          },
+        ]
       : [],
-  commandOf: ({ missingNodes }, { areOff }) =>
-    cli('cluster differences accept', [], { off: areOff ? missingNodes : [] }),
-  async run({ missingNodes, reportId }, { areOff }, dryRun) {
+  async run({ missingNodes, reportId }, { areOff }, { send }) {
     const offNodes = areOff ? [...missingNodes] : []
-    const { report } = await callApi(acceptDifferences, { offNodes, reportId, dryRun })
+    const { report } = await send(acceptDifferences, { offNodes, reportId })
     const count = countWithNoun(report?.differences?.length ?? 0, 'difference')
     return `The cluster continues from its state, with ${count}. No data is deleted.`
   },

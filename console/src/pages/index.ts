@@ -176,6 +176,13 @@ export const PAGES: readonly Page[] = [
     needs: 'ListOperations',
   },
   {
+    name: 'events',
+    title: 'Events',
+    parent: 'tasks',
+    view: lazy(async () => (await import('./events.tsx')).EventsPage),
+    needs: 'ListEvents',
+  },
+  {
     name: 'audit',
     title: 'Audit log',
     icon: 'M3.5 2h9v12h-9zM6 5.5h4M6 8h4M6 10.5h2',

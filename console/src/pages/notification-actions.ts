@@ -5,7 +5,6 @@ import type {
   NotificationTargetSpec,
 } from '@keelson/shared/model'
 import {
-  callApi,
   createNotificationTarget,
   deleteNotificationTarget,
   setNotificationTargetSecrets,
@@ -21,7 +20,7 @@ import {
   type ResourceForm,
   sameResource,
 } from '../actions/index.ts'
-import { cli, type Field, flagValue, type Values } from '../forms/index.ts'
+import { type Field, flagValue, type Values } from '../forms/index.ts'
 
 const isEmail = ({ url = '' }: Values): boolean => url.trim().startsWith('smtp')
 
@@ -171,7 +170,6 @@ function specOf(values: Values): NotificationTargetSpec {
 
 const FORM: ResourceForm<NotificationTarget, { readonly notificationTarget?: NotificationTarget }> =
   {
-    kind: 'NotificationTarget',
     noun: 'notification target',
     command: 'notification-target',
     isClusterWide: true,
@@ -194,16 +192,6 @@ const WEBHOOK_SECRETS: Field[] = [
     hint: "Replaces the URL's path and query",
   },
 ]
-
-function secretsCommand(name: string, secrets: Values): string {
-  return cli('notification-target update', [name], {
-    'password-file': secrets.password && `${name}.password`,
-    'key-file': secrets.signingKey && `${name}.key`,
-    'url-file': secrets.secretPath && `${name}.url`,
-    'routing-key-file': secrets.routingKey && `${name}.routing-key`,
-    'access-token-file': secrets.accessToken && `${name}.token`,
-  })
-}
 
 /** The secrets that the form changes. A new URL does not get the secret path of the old one. */
 function secretsOf(values: Values, current?: NotificationTarget): Values {
@@ -228,20 +216,13 @@ function withSecrets<Row extends Managed>(
 
   return {
     ...action,
-    async commandOf(row, values) {
-      const command = await action.commandOf!(row, values)
-      const secrets = secretsOf(values)
-      if (Object.keys(secrets).length === 0) return command
-
-      return `${command}\n${secretsCommand(nameOf(row, values), secrets)}`
-    },
-    async run(row, values, dryRun, context) {
-      const outcome = await action.run(row, values, dryRun, context)
+    async run(row, values, context) {
+      const outcome = await action.run(row, values, context)
 
       const secrets = secretsOf(values, currentOf?.(row))
-      if (!dryRun && Object.keys(secrets).length > 0) {
+      if (Object.keys(secrets).length > 0) {
         const target = { name: nameOf(row, values), expectedUid: currentOf?.(row).meta.uid ?? '' }
-        await callApi(setNotificationTargetSecrets, { ...secrets, ...target })
+        await context.sendUnchecked(setNotificationTargetSecrets, { ...secrets, ...target })
       }
 
       return outcome
@@ -257,9 +238,8 @@ export const TARGET_ACTIONS: readonly Action<NotificationTarget>[] = [
     title: 'Test',
     done: 'accepted the test message',
     method: 'TestNotificationTarget',
-    commandOf: ({ meta }) => cli('notification-target test', [meta.name]),
-    async run({ meta }, _, dryRun) {
-      if (!dryRun) await callApi(testNotificationTarget, { name: meta.name, ...sameResource(meta) })
+    async run({ meta }, _, { sendUnchecked }) {
+      await sendUnchecked(testNotificationTarget, { name: meta.name, ...sameResource(meta) })
       return 'gets a test message'
     },
   },
@@ -270,22 +250,16 @@ export const TARGET_ACTIONS: readonly Action<NotificationTarget>[] = [
     method: 'SetNotificationTargetSecrets',
     isForOne: true,
     fieldsOf: ([target]) => (target?.spec.sender ? EMAIL_SECRETS : WEBHOOK_SECRETS),
-    commandOf: ({ meta }, values) => secretsCommand(meta.name, values),
-    async run({ meta }, values, dryRun) {
+    async run({ meta }, values, { send }) {
       const entered = Object.fromEntries(Object.entries(values).filter(([, value]) => value))
-      await callApi(setNotificationTargetSecrets, {
+      await send(setNotificationTargetSecrets, {
         ...entered,
         name: meta.name,
-        dryRun,
         ...sameResource(meta),
       })
 
       return 'uses these secrets for the next delivery'
     },
   },
-  deleteAction(
-    'notification-target',
-    deleteNotificationTarget,
-    () => 'is removed with its queued messages',
-  ),
+  deleteAction(deleteNotificationTarget, () => 'is removed with its queued messages'),
 ]

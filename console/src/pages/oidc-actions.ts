@@ -1,6 +1,6 @@
 /** The dialogs that set up single sign-on and turn it off. */
 import type { OidcSettings } from '@keelson/shared/model'
-import { callApi, deleteOidcSettings, setOidcSettings } from '@keelson/shared/web'
+import { deleteOidcSettings, setOidcSettings } from '@keelson/shared/web'
 import type { Action, Field, Managed } from '../actions/index.ts'
 import { countWithNoun } from '../format.ts'
 import { rowsOf } from '../forms/index.ts'
@@ -81,7 +81,7 @@ function configureAction(current: OidcSettings | undefined): Action<Managed> {
     async run(
       _,
       { clientId, groups, groupsClaim, issuer, issuerCaPem, secret = '', usernameClaim },
-      dryRun,
+      { send },
     ) {
       const settings = {
         ...current,
@@ -94,9 +94,9 @@ function configureAction(current: OidcSettings | undefined): Action<Managed> {
       }
 
       const keepsSecret = current !== undefined && secret === ''
-      const request = { settings, dryRun, ...(!keepsSecret && { clientSecret: secret }) }
+      const request = { settings, ...(!keepsSecret && { clientSecret: secret }) }
 
-      const { endedSessions } = await callApi(setOidcSettings, request)
+      const { endedSessions } = await send(setOidcSettings, request)
       return `uses ${issuer}, and ends ${countWithNoun(endedSessions, 'session')}`
     },
   }
@@ -108,8 +108,8 @@ const TURN_OFF: Action<Managed> = {
   done: 'turned off',
   method: 'DeleteOidcSettings',
   isDestructive: true,
-  async run(_row, _values, dryRun) {
-    const { endedSessions } = await callApi(deleteOidcSettings, { dryRun })
+  async run(_row, _values, { send }) {
+    const { endedSessions } = await send(deleteOidcSettings, {})
     return `ends ${countWithNoun(endedSessions, 'session')}; users then need a token to sign in`
   },
 }

@@ -2,6 +2,7 @@
 
 import { Events, lazy, Section } from '../components/index.ts'
 import { useEvents, useStatus } from '../data/index.ts'
+import { routeHref } from '../route.ts'
 import {
   FailureToleranceSummary,
   RackMap,
@@ -37,7 +38,7 @@ export function Overview() {
         </div>
       )}
       <div class="grid overview-c">
-        <Section title="Recent changes">
+        <Section title="Recent changes" aside={<a href={routeHref('events')}>All events</a>}>
           <Events of={useEvents(14)} />
         </Section>
       </div>

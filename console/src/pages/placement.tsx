@@ -7,8 +7,11 @@ import {
   type ExplainVolumeResponse,
   explainVirtualMachine,
   explainVolume,
+  listVirtualMachines,
   type Method,
 } from '@keelson/shared/web'
+import type { JSX } from 'preact'
+import { useState } from 'preact/hooks'
 import { CopyCommand, QueryView, usePageKeys } from '../components/index.ts'
 import { useQuery, useRacks } from '../data/index.ts'
 import { type HashRoute, routeHref, setQuery } from '../route.ts'
@@ -71,6 +74,7 @@ export function Placement({ path: [, kind = '', name = ''], query }: HashRoute) 
           </a>
         )}
         <span class="acts">
+          <ExistingVm />
           <CopyCommand command={command} />
         </span>
       </header>
@@ -82,6 +86,39 @@ export function Placement({ path: [, kind = '', name = ''], query }: HashRoute) 
         }
       </QueryView>
     </div>
+  )
+}
+
+/** Opens the explanation of a VM whose name is typed or picked. */
+function ExistingVm(): JSX.Element {
+  const [text, setText] = useState('')
+  const request = { nameFilter: text.toLowerCase(), pageSize: 50 }
+  const vms = useQuery(listVirtualMachines, request).value?.virtualMachines ?? []
+
+  return (
+    <form
+      onSubmit={(event) => {
+        event.preventDefault()
+        if (text.trim() !== '') location.hash = routeHref('placement', 'vm', text.trim())
+      }}
+    >
+      <input
+        type="text"
+        class="text-filter"
+        list="existing-vms"
+        aria-label="Existing VM"
+        placeholder="Explain an existing VM"
+        autocapitalize="off"
+        value={text}
+        onInput={(event) => setText(event.currentTarget.value)}
+        onChange={(event) => event.currentTarget.form?.requestSubmit()}
+      />
+      <datalist id="existing-vms">
+        {vms.map(({ meta }) => (
+          <option key={meta.name} value={meta.name} />
+        ))}
+      </datalist>
+    </form>
   )
 }
 

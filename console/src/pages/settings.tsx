@@ -1,6 +1,6 @@
 /** The page that shows and changes the cluster settings. */
 import type { Setting } from '@keelson/shared/model'
-import { callApi, getSettings, updateSettings } from '@keelson/shared/web'
+import { getSettings, updateSettings } from '@keelson/shared/web'
 import type { JSX } from 'preact'
 import { type Action, ActionButtons } from '../actions/index.ts'
 import { type Column, CopyCommand, QueryView, Section, Table } from '../components/index.ts'
@@ -23,9 +23,8 @@ const CHANGE: Action<Row> = {
       required: true,
       hint: `Accepts ${accepts} (default: ${defaultValue}).`,
     })),
-  commandOf: ({ name }, { value = '' }) => `keelson cluster settings set ${name}=${value.trim()}`,
-  async run({ name }, { value = '' }, dryRun) {
-    const { settings } = await callApi(updateSettings, { values: { [name]: value }, dryRun })
+  async run({ name }, { value = '' }, { send }) {
+    const { settings } = await send(updateSettings, { values: { [name]: value } })
     return `set to ${settings[0]?.value}`
   },
 }

@@ -27,6 +27,8 @@ export interface ListRequest {
   readonly orderBy: string
   readonly skip: number
   readonly countTotal: boolean
+  /** Only lists of VMs have it. */
+  readonly matchDisplayName?: boolean | undefined
 }
 
 /** A page of any listing; its list is in the field `items` of the resource. */

@@ -402,7 +402,7 @@ export const batchCreateVirtualMachines: Method<{ readonly requests?: readonly o
   answer: () => BatchCreateVirtualMachinesResponseShape,
 }
 
-export const listVirtualMachines: Method<{ readonly labelSelector?: string; readonly nameFilter?: string; readonly pageSize?: number; readonly pageToken?: string; readonly tenant?: string; readonly node?: string; readonly where?: readonly string[]; readonly orderBy?: string; readonly skip?: number; readonly countTotal?: boolean }, ListVirtualMachinesResponse> = {
+export const listVirtualMachines: Method<{ readonly labelSelector?: string; readonly nameFilter?: string; readonly pageSize?: number; readonly pageToken?: string; readonly tenant?: string; readonly node?: string; readonly where?: readonly string[]; readonly orderBy?: string; readonly skip?: number; readonly countTotal?: boolean; readonly matchDisplayName?: boolean }, ListVirtualMachinesResponse> = {
   path: '/keelson.v1.VirtualMachineService/ListVirtualMachines',
   answer: () => ListVirtualMachinesResponseShape,
 }

@@ -97,7 +97,7 @@ export async function callApiTimed<Question extends object, Answer>(
 }
 
 /** A page can be minutes old, so a request has to name each precondition that its method has. */
-type WithPreconditions<Question> = Question &
+export type WithPreconditions<Question> = Question &
   Required<
     Pick<Question, keyof Question & ('expectedUid' | 'expectedSourceUid' | 'expectedGeneration')>
   >

@@ -3,6 +3,7 @@
 import { execFileSync } from 'node:child_process'
 import { expect, it } from 'vitest'
 import { startBrowser } from '../../console/browser.ts'
+import { dryRunCopied } from '../../console/copied-command.ts'
 import { press } from '../../console/keyboard.ts'
 import { signIn, type User, visibleText } from '../../console/user.ts'
 import { type Cluster, startCluster } from '../../manifests/cluster.ts'
@@ -80,11 +81,7 @@ it('an administrator adds a backup target, and a tenant creates, schedules and r
   const user = await signIn(browser, url, token)
 
   async function submit(confirmation?: string): Promise<void> {
-    await cluster.ok(
-      `${(await user.command()).replace('keelson ', '')} --dry-run`,
-      undefined,
-      token,
-    )
+    await dryRunCopied(cluster, await user.command(), token)
     await user.submit(confirmation)
   }
 

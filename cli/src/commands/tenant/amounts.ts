@@ -117,7 +117,7 @@ const PLAIN: readonly Sort[] = [
   { name: 'backups', read: ({ backupBytes }) => backupBytes, say: size },
   { name: 'machines', read: ({ virtualMachines }) => virtualMachines, say: count },
   { name: 'networks', read: ({ networks }) => networks, say: count },
-  { name: 'external addresses', read: (one) => one.outsideAddresses, say: count },
+  { name: 'outside addresses', read: (one) => one.outsideAddresses, say: count },
   { name: 'routed prefixes', read: (one) => one.routedPrefixes, say: count },
 ]
 

@@ -108,9 +108,19 @@ function volumesMade(vm: string, { disks = [] }: Values): (readonly [string, Val
   })
 }
 
-function withVolumes(outcome: View, { deletedVolumes }: DeleteVirtualMachineResponse): View {
-  if (deletedVolumes.length === 0) return outcome
-
+function withVolumes(
+  outcome: View,
+  { deletedVolumes }: DeleteVirtualMachineResponse,
+  { dryRun, force }: Readonly<Record<string, unknown>>,
+): View {
   const volumes = deletedVolumes.map((volume) => `volume/${volume}`).join(', ')
-  return { ...outcome, human: (style) => `${outcome.human(style).trimEnd()}, with ${volumes}\n` }
+
+  // The record is gone at once, whereas its node still gives the guest time to shut down.
+  const note =
+    force && !dryRun
+      ? '; its guest may run on, and keep its volumes, until its node has stopped it'
+      : ''
+
+  const suffix = `${volumes && `, with ${volumes}`}${note}`
+  return { ...outcome, human: (style) => `${outcome.human(style).trimEnd()}${suffix}\n` }
 }

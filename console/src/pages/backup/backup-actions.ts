@@ -2,7 +2,6 @@
 import { appNamePrefix, type Backup, localName, parseAppId } from '@keelson/shared/model'
 import {
   assignBackup,
-  callApi,
   createBackup,
   deleteBackup,
   restoreBackup,
@@ -12,7 +11,6 @@ import {
 import { type Action, labelsAction, type Managed, sameResource } from '../../actions/index.ts'
 import { countWithNoun } from '../../format.ts'
 import {
-  cli,
   type Field,
   nameField,
   TENANT_FIELD,
@@ -73,16 +71,14 @@ export const CREATE_BACKUP: Action<Managed> = {
   done: 'started',
   method: 'CreateBackup',
   fieldsOf: () => [...SOURCE_FIELDS, ...backupFields('backup')],
-  commandOf: (_, { app, full, name = '', target, vm, volume }) =>
-    cli('backup create', [name], { app, vm, volume, target, full: Boolean(full) }),
   async run(
     _,
     { app, full, name = '', sourceUid = '', target = '', vm = '', volume = '' },
-    dryRun,
+    { send },
   ) {
     const source = { virtualMachine: vm, volume, ...(app && { app }), expectedSourceUid: sourceUid }
-    const request = { name, target, ...source, full: Boolean(full), dryRun }
-    const backup = (await callApi(createBackup, request)).backup!
+    const request = { name, target, ...source, full: Boolean(full) }
+    const backup = (await send(createBackup, request)).backup!
 
     const { length } = backup.status.disks
     const content =
@@ -135,6 +131,7 @@ function restoreFields({ spec, status }: Backup): Field[] {
     },
     {
       name: 'storageClass',
+      flag: 'class',
       label: 'Storage class',
       kind: 'choice',
       useOptions: useClassOptions,
@@ -157,25 +154,17 @@ export const BACKUP_ACTIONS: readonly Action<Backup>[] = [
     method: 'RestoreBackup',
     isForOne: true,
     fieldsOf: ([backup]) => restoreFields(backup!),
-    commandOf: ({ meta }, { disk, name, start, storageClass }) =>
-      cli('backup restore', [meta.name], {
-        name,
-        disk,
-        class: storageClass,
-        start: Boolean(start),
-      }),
-    async run({ meta }, { disk = '', name = '', start, storageClass = '' }, dryRun) {
+    async run({ meta }, { disk = '', name = '', start, storageClass = '' }, { send }) {
       const request = {
         backup: meta.name,
         name,
         disk,
         storageClass,
         start: Boolean(start),
-        dryRun,
         ...sameResource(meta),
       }
 
-      const { app, notes, virtualMachine } = await callApi(restoreBackup, request)
+      const { app, notes, virtualMachine } = await send(restoreBackup, request)
       const noun = app ? 'app' : 'volume'
       return [`to the new ${virtualMachine ? 'VM' : noun} ${name}`, ...notes].join('; ')
     },
@@ -185,10 +174,10 @@ export const BACKUP_ACTIONS: readonly Action<Backup>[] = [
     title: 'Verify',
     done: 'started',
     method: 'VerifyBackup',
-    commandOf: ({ meta }) => cli('backup verify', [meta.name]),
-    async run({ meta, status }, _, dryRun) {
+    async run({ meta, status }, _, { sendUnchecked }) {
       if (status.phase !== 'Ready') throw new Error(`is ${status.phase}, not Ready`)
-      if (!dryRun) await callApi(verifyBackup, { name: meta.name, ...sameResource(meta) })
+
+      await sendUnchecked(verifyBackup, { name: meta.name, ...sameResource(meta) })
       return 'is read from the target, and its checksums are compared'
     },
   },
@@ -198,9 +187,8 @@ export const BACKUP_ACTIONS: readonly Action<Backup>[] = [
     method: 'AssignBackup',
     appliesTo: ({ status }) => status.formerTenant !== undefined,
     fieldsOf: () => [{ ...TENANT_FIELD, placeholder: 'The new owner', required: true }],
-    commandOf: ({ meta }, { tenant }) => cli('backup update', [meta.name], { owner: tenant }),
-    async run({ meta }, { tenant = '' }, dryRun) {
-      await callApi(assignBackup, { name: meta.name, tenant, dryRun, ...sameResource(meta) })
+    async run({ meta }, { tenant = '' }, { send }) {
+      await send(assignBackup, { name: meta.name, tenant, ...sameResource(meta) })
       return `belongs to tenant ${tenant}, who can restore and delete it`
     },
   },
@@ -210,9 +198,8 @@ export const BACKUP_ACTIONS: readonly Action<Backup>[] = [
     done: 'deleted',
     method: 'DeleteBackup',
     loses: true,
-    commandOf: ({ meta }) => cli('backup delete', [meta.name]),
-    async run({ meta, spec }, _, dryRun) {
-      await callApi(deleteBackup, { name: meta.name, dryRun, ...sameResource(meta) })
+    async run({ meta, spec }, _, { send }) {
+      await send(deleteBackup, { name: meta.name, ...sameResource(meta) })
       return `is removed from ${spec.target}; other backups stay restorable`
     },
   },

@@ -2,6 +2,7 @@
 import type { BackupCoverage, BackupSummary } from '@keelson/shared/model'
 import { listBackupCoverage } from '@keelson/shared/web'
 import type { JSX } from 'preact'
+import { cli } from '../../commands/index.ts'
 import {
   type Column,
   CopyCommand,
@@ -13,7 +14,6 @@ import {
 } from '../../components/index.ts'
 import { useQuery } from '../../data/index.ts'
 import { count } from '../../format.ts'
-import { cli } from '../../forms/index.ts'
 import { type HashRoute, setQuery } from '../../route.ts'
 import type { StatusLabel } from '../../status-labels.ts'
 import { Status } from '../resource-list/index.ts'

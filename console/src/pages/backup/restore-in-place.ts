@@ -1,9 +1,8 @@
 /** The dialog that restores a backup over the VM that it was taken of. */
 import type { Backup } from '@keelson/shared/model'
-import { callApi, rollbackVirtualMachine } from '@keelson/shared/web'
-import { type Action, withEffects } from '../../actions/index.ts'
+import { rollbackVirtualMachine } from '@keelson/shared/web'
+import type { Action } from '../../actions/index.ts'
 import { formatDateTime } from '../../format.ts'
-import { cli } from '../../forms/index.ts'
 
 /** Snapshots the VM, and overwrites its disks. */
 export const RESTORE_IN_PLACE: Action<Backup> = {
@@ -22,18 +21,13 @@ export const RESTORE_IN_PLACE: Action<Backup> = {
       hint: 'Needed for a running VM. It is down until the whole backup has been written.',
     },
   ],
-  commandOf: ({ meta }, { restart }) =>
-    cli('backup restore', [meta.name], { 'in-place': true, restart: Boolean(restart) }),
-  async run({ meta, spec }, { restart }, dryRun, { requestId = '' }) {
+  async run({ meta, spec }, { restart }, { requestId = '', send }) {
     const name = spec.virtualMachine
 
     // The coordinator refuses a VM that the backup is not of.
     const source = { name, expectedUid: '', backup: meta.name }
-    const request = { ...source, restart: Boolean(restart), requestId, dryRun }
-    const { effects, overwrittenVolumes, virtualMachine } = await callApi(
-      rollbackVirtualMachine,
-      request,
-    )
+    const request = { ...source, restart: Boolean(restart), requestId }
+    const { overwrittenVolumes, virtualMachine } = await send(rollbackVirtualMachine, request)
     if (overwrittenVolumes.length === 0) return 'was already requested; see Tasks'
 
     const outcome = [
@@ -41,6 +35,6 @@ export const RESTORE_IN_PLACE: Action<Backup> = {
       `The snapshot ${virtualMachine?.status.rollback?.snapshot} is taken first: roll back to it to undo the restore`,
     ].join(' ')
 
-    return withEffects(outcome, { effects })
+    return outcome
   },
 }

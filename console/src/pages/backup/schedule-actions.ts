@@ -1,16 +1,16 @@
 /** Creates, edits, runs and deletes schedules. */
 import { qualifiedName, type Schedule } from '@keelson/shared/model'
+import { createSchedule, deleteSchedule, runSchedule, updateSchedule } from '@keelson/shared/web'
 import {
-  callApi,
-  createSchedule,
-  deleteSchedule,
-  runSchedule,
-  updateSchedule,
-} from '@keelson/shared/web'
-import { type Action, type Managed, sameResource, sameSpec } from '../../actions/index.ts'
+  type Action,
+  type Managed,
+  sameResource,
+  sameSpec,
+  specChanges,
+} from '../../actions/index.ts'
 import { countWithNoun, formatDateTime } from '../../format.ts'
-import { cli, nameField, TENANT_FIELD } from '../../forms/index.ts'
-import { scheduleFields, scheduleFlags, scheduleSpec } from './schedule-form.ts'
+import { nameField, TENANT_FIELD } from '../../forms/index.ts'
+import { scheduleFields, scheduleSpec } from './schedule-form.ts'
 
 function preview({ schedule }: { readonly schedule?: Schedule | undefined }): string {
   const { spec, status } = schedule!
@@ -30,10 +30,8 @@ export const CREATE_SCHEDULE: Action<Managed> = {
   isWide: true,
   fieldsOf: () => [nameField('schedule'), TENANT_FIELD, ...scheduleFields()],
   makes: ({ name = '', tenant }) => `schedule/${qualifiedName(tenant, name)}`,
-  commandOf: (_, { name = '', tenant, ...values }) =>
-    cli('schedule create', [name], { tenant, ...scheduleFlags(scheduleSpec(values)) }),
-  run: (_, { name = '', tenant = '', ...values }, dryRun) =>
-    callApi(createSchedule, { name, tenant, spec: scheduleSpec(values), dryRun }).then(preview),
+  run: (_, { name = '', tenant = '', ...values }, { send }) =>
+    send(createSchedule, { name, tenant, spec: scheduleSpec(values) }).then(preview),
 }
 
 /** The actions on a schedule. */
@@ -46,12 +44,9 @@ export const SCHEDULE_ACTIONS: readonly Action<Schedule>[] = [
       schedules.some(({ status }) => status.heldCount)
         ? [{ name: 'release', label: 'Expire held snapshots and backups', kind: 'flag' }]
         : [],
-    commandOf: ({ meta }, { release }) =>
-      cli('schedule run', [meta.name], { 'release-held': Boolean(release) }),
-    run: ({ meta }, { release }, dryRun) =>
-      callApi(runSchedule, {
+    run: ({ meta }, { release }, { send }) =>
+      send(runSchedule, {
         name: meta.name,
-        dryRun,
         releaseHeld: Boolean(release),
         ...sameResource(meta),
       }).then(preview),
@@ -63,20 +58,22 @@ export const SCHEDULE_ACTIONS: readonly Action<Schedule>[] = [
     isForOne: true,
     isWide: true,
     fieldsOf: ([schedule]) => scheduleFields(schedule?.spec),
-    commandOf: ({ meta, spec }, values) =>
-      cli('schedule update', [meta.name], scheduleFlags(scheduleSpec(values), spec)),
-    run({ meta }, values, dryRun) {
-      const request = { name: meta.name, spec: scheduleSpec(values), dryRun, ...sameSpec(meta) }
-      return callApi(updateSchedule, request).then(preview)
+    run({ meta, spec }, values, { send }) {
+      const request = {
+        name: meta.name,
+        ...specChanges(spec, scheduleSpec(values)),
+        ...sameSpec(meta),
+      }
+
+      return send(updateSchedule, request).then(preview)
     },
   },
   {
     title: 'Delete',
     done: 'deleted',
     method: 'DeleteSchedule',
-    commandOf: ({ meta }) => cli('schedule delete', [meta.name]),
-    async run({ meta }, _, dryRun) {
-      await callApi(deleteSchedule, { name: meta.name, dryRun, ...sameResource(meta) })
+    async run({ meta }, _, { send }) {
+      await send(deleteSchedule, { name: meta.name, ...sameResource(meta) })
       return 'runs no more; its snapshots and backups are kept'
     },
   },

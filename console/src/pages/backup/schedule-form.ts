@@ -2,14 +2,7 @@
 import type { ScheduleAction, ScheduleSources, ScheduleSpec } from '@keelson/shared/model'
 import { useIdentity } from '../../data/index.ts'
 import { humanizeName } from '../../format.ts'
-import {
-  type Field,
-  type Flags,
-  flagValue,
-  listOf,
-  type UseOptions,
-  type Values,
-} from '../../forms/index.ts'
+import { type Field, flagValue, listOf, type UseOptions, type Values } from '../../forms/index.ts'
 import { useTargetOptions } from './target-actions.tsx'
 
 /** The retention rules. */
@@ -162,26 +155,5 @@ export function scheduleSpec(values: Values): ScheduleSpec {
     keepMonthly: Number(values.keepMonthly),
     keepDeletedDays: Number(values.keepDeletedDays ?? 0),
     suspended: Boolean(values.suspended),
-  }
-}
-
-const kebabCase = (name: string): string => humanizeName(name).toLowerCase().replace(' ', '-')
-
-/** The flags of `schedule create`, or of `schedule update` from the spec `before`. */
-export function scheduleFlags(spec: ScheduleSpec, before?: ScheduleSpec): Flags {
-  const kept = KEEP_RULES.filter((rule) => spec[rule] || before?.[rule])
-  return {
-    action: kebabCase(spec.action),
-    cron: spec.cron,
-    'time-zone': spec.timeZone,
-    target: spec.target || (before?.target && 'none'),
-    sources: spec.sources.toLowerCase(),
-    select: spec.selector || (before?.selector && 'none'),
-    'source-tenant': spec.sourceTenants.join() || (before?.sourceTenants[0] && 'none'),
-    ...Object.fromEntries(kept.map((rule) => [kebabCase(rule), String(spec[rule])])),
-    'keep-deleted':
-      Boolean(spec.keepDeletedDays || before?.keepDeletedDays) && String(spec.keepDeletedDays),
-    suspend: spec.suspended,
-    'no-suspend': before?.suspended && !spec.suspended,
   }
 }

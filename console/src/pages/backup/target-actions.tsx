@@ -6,7 +6,6 @@ import {
   parseSize,
 } from '@keelson/shared/model'
 import {
-  callApi,
   createBackupTarget,
   deleteBackupTarget,
   listBackupTargets,
@@ -18,15 +17,14 @@ import type { JSX } from 'preact'
 import {
   type Action,
   type Managed,
+  type RunContext,
   sameResource,
   sameSpec,
-  withEffects,
+  specChanges,
 } from '../../actions/index.ts'
 import { useQuery } from '../../data/index.ts'
 import {
-  cli,
   type Field,
-  type Flags,
   FULL_PAGE,
   flagValue,
   nameField,
@@ -165,30 +163,20 @@ function specOf({
   }
 }
 
-/** The command names files for the secrets, and never contains them. */
-function flagsOf(name: string, values: Values, current?: BackupTargetSpec): Flags {
-  return {
-    location: values.location?.trim(),
-    region: values.region || (current?.region ? [''] : undefined),
-    bandwidth: values.bandwidth || '0',
-    'jobs-per-node': values.jobs,
-    [values.readOnly ? 'read-only' : 'no-read-only']: true,
-    'credentials-file': (values.accessKeyId || values.secretAccessKey) && 's3.env',
-    'key-file': (hasNewKey(values) || values.existingKey) && `${name}.key`,
-  }
-}
-
-async function sendSecrets(meta: ObjectMeta, values: Values, dryRun: boolean): Promise<void> {
+async function sendSecrets(
+  meta: ObjectMeta,
+  values: Values,
+  send: RunContext['sendUnchecked'],
+): Promise<void> {
   const { accessKeyId = '', existingKey = '', newKey = '', secretAccessKey = '' } = values
   const recoveryKey = hasNewKey(values) ? newKey : existingKey.trim().toLowerCase()
   if (recoveryKey || accessKeyId || secretAccessKey) {
-    await callApi(setBackupTargetSecrets, {
+    await send(setBackupTargetSecrets, {
       name: meta.name,
       ...sameResource(meta),
       recoveryKey,
       accessKeyId,
       secretAccessKey,
-      dryRun,
     })
   }
 }
@@ -201,15 +189,13 @@ export const CREATE_TARGET: Action<Managed> = {
   fieldsOf: () => [nameField('backup target'), ...specFields(), ...keyFields()],
   note: NewKey,
   makes: ({ name }) => `backup-target/${name}`,
-  commandOf: (_, { name = '', ...values }) =>
-    cli('backup-target create', [name], flagsOf(name, values)),
-  async run(_, { name = '', ...values }, dryRun) {
-    const { backupTarget } = await callApi(createBackupTarget, {
+  async run(_, { name = '', ...values }, { send, sendUnchecked }) {
+    const { backupTarget } = await send(createBackupTarget, {
       name,
       spec: specOf(values),
-      dryRun,
     })
-    if (!dryRun) await sendSecrets(backupTarget!.meta, values, false)
+
+    await sendSecrets(backupTarget!.meta, values, sendUnchecked)
     return `a node checks ${name} before it becomes Ready`
   },
 }
@@ -225,16 +211,13 @@ export const TARGET_ACTIONS: readonly Action<BackupTarget>[] = [
       ...specFields(target?.spec),
       { ...EXISTING_KEY, placeholder: 'Unchanged', when: () => target?.status.phase !== 'Ready' },
     ],
-    commandOf: ({ meta: { name }, spec }, values) =>
-      cli('backup-target update', [name], flagsOf(name, values, spec)),
-    async run({ meta }, values, dryRun) {
-      await callApi(updateBackupTarget, {
+    async run({ meta, spec }, values, { send }) {
+      await send(updateBackupTarget, {
         name: meta.name,
-        spec: specOf(values),
-        dryRun,
+        ...specChanges(spec, specOf(values)),
         ...sameSpec(meta),
       })
-      await sendSecrets(meta, values, dryRun)
+      await sendSecrets(meta, values, send)
       return 'uses these settings for new jobs'
     },
   },
@@ -243,16 +226,12 @@ export const TARGET_ACTIONS: readonly Action<BackupTarget>[] = [
     done: 'started',
     method: 'ScanBackupTarget',
     fieldsOf: () => [{ name: 'readData', label: 'Read all data', kind: 'flag' }],
-    commandOf: ({ meta }, { readData }) =>
-      cli('backup-target scan', [meta.name], { 'read-data': Boolean(readData) }),
-    async run({ meta }, { readData }, dryRun) {
-      if (!dryRun) {
-        await callApi(scanBackupTarget, {
-          name: meta.name,
-          readData: Boolean(readData),
-          ...sameResource(meta),
-        })
-      }
+    async run({ meta }, { readData }, { sendUnchecked }) {
+      await sendUnchecked(scanBackupTarget, {
+        name: meta.name,
+        readData: Boolean(readData),
+        ...sameResource(meta),
+      })
 
       return 'is checked, and backups that the cluster does not list are imported'
     },
@@ -261,11 +240,12 @@ export const TARGET_ACTIONS: readonly Action<BackupTarget>[] = [
     title: 'Take over',
     done: 'started',
     method: 'ScanBackupTarget',
-    commandOf: ({ meta }) => cli('backup-target take-over', [meta.name]),
-    async run({ meta }, _, dryRun) {
-      if (!dryRun) {
-        await callApi(scanBackupTarget, { name: meta.name, takeOver: true, ...sameResource(meta) })
-      }
+    async run({ meta }, _, { sendUnchecked }) {
+      await sendUnchecked(scanBackupTarget, {
+        name: meta.name,
+        takeOver: true,
+        ...sameResource(meta),
+      })
 
       return 'accepts backups from this cluster only; other clusters can still restore'
     },
@@ -275,18 +255,13 @@ export const TARGET_ACTIONS: readonly Action<BackupTarget>[] = [
     done: 'deleted',
     method: 'DeleteBackupTarget',
     loses: true,
-    commandOf: ({ meta }) => cli('backup-target delete', [meta.name]),
-    async run({ meta }, _, dryRun) {
-      const response = await callApi(deleteBackupTarget, {
+    async run({ meta }, _, { send }) {
+      await send(deleteBackupTarget, {
         name: meta.name,
-        dryRun,
         ...sameResource(meta),
       })
 
-      return withEffects(
-        'keeps its data, but the cluster forgets its backups and its recovery key',
-        response,
-      )
+      return 'keeps its data, but the cluster forgets its backups and its recovery key'
     },
   },
 ]

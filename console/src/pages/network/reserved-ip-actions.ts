@@ -35,7 +35,6 @@ const IMMUTABLE_FIELDS: readonly Field[] = [
 ]
 
 const FORM: ResourceForm<FloatingIp, GetFloatingIpResponse> = {
-  kind: 'FloatingIp',
   noun: 'floating IP',
   command: 'floating-ip',
   create: createFloatingIp,
@@ -77,9 +76,5 @@ export const RESERVE_IP: Action<Managed> = { ...createAction(FORM), title: 'Rese
 /** Actions on reserved floating IPs. */
 export const RESERVED_IP_ACTIONS: readonly Action<FloatingIp>[] = [
   { ...editAction(FORM), title: 'Assign' },
-  deleteAction(
-    'floating-ip',
-    deleteFloatingIp,
-    ({ status }: FloatingIp) => `releases ${status.address}`,
-  ),
+  deleteAction(deleteFloatingIp, ({ status }: FloatingIp) => `releases ${status.address}`),
 ]

@@ -1,15 +1,16 @@
 /** The dialogs that create, edit and delete bridges. Their rows are named "node/bridge". */
 import { type Bridge, localName } from '@keelson/shared/model'
-import { callApi, createBridge, deleteBridge, updateBridge } from '@keelson/shared/web'
+import { createBridge, deleteBridge, updateBridge } from '@keelson/shared/web'
 import {
   type Action,
   type Field,
   type Managed,
   sameResource,
   sameSpec,
+  specChanges,
   type Values,
 } from '../../actions/index.ts'
-import { applyCommand, cli, flagValue, listOf, rowsOf } from '../../forms/index.ts'
+import { flagValue, listOf, rowsOf } from '../../forms/index.ts'
 
 const BOND_COLUMNS: readonly Field[] = [
   { name: 'name', label: 'Bond name', kind: 'text', required: true },
@@ -92,10 +93,9 @@ export const CREATE_BRIDGE: Action<Managed> = {
     { name: 'node', label: 'Node', kind: 'host', required: true, errorPattern: /^node / },
     ...specFields(),
   ],
-  commandOf: (_, values) => applyCommand('Bridge', { name: values.name ?? '' }, specOf(values)),
-  async run(_, values, dryRun) {
+  async run(_, values, { send }) {
     const { name = '' } = values
-    const { bridge } = await callApi(createBridge, { name, spec: specOf(values), dryRun })
+    const { bridge } = await send(createBridge, { name, spec: specOf(values) })
     return `${name} has ${uplinksOf(bridge!)}`
   },
 }
@@ -108,13 +108,10 @@ export const BRIDGE_ACTIONS: readonly Action<Bridge>[] = [
     method: 'UpdateBridge',
     isForOne: true,
     fieldsOf: ([bridge]) => specFields(bridge?.spec),
-    commandOf: ({ meta, spec }, values) =>
-      applyCommand('Bridge', { name: localName(meta.name) }, specOf(values, spec)),
-    async run({ meta, spec }, values, dryRun) {
-      const { bridge } = await callApi(updateBridge, {
+    async run({ meta, spec }, values, { send }) {
+      const { bridge } = await send(updateBridge, {
         name: localName(meta.name),
-        spec: specOf(values, spec),
-        dryRun,
+        ...specChanges(spec, specOf(values, spec)),
         ...sameSpec(meta),
       })
 
@@ -126,12 +123,10 @@ export const BRIDGE_ACTIONS: readonly Action<Bridge>[] = [
     done: 'is deleted',
     method: 'DeleteBridge',
     isDestructive: true,
-    commandOf: ({ meta, spec: { node } }) => cli('bridge delete', [localName(meta.name)], { node }),
-    async run(bridge, _, dryRun) {
-      await callApi(deleteBridge, {
+    async run(bridge, _, { send }) {
+      await send(deleteBridge, {
         name: localName(bridge.meta.name),
         node: bridge.spec.node,
-        dryRun,
         ...sameResource(bridge.meta),
       })
 

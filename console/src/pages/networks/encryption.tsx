@@ -3,7 +3,7 @@
  * status on each node.
  */
 import type { NodeTransitEncryption, TransitEncryptionPhase } from '@keelson/shared/model'
-import { callApi, getTransitEncryption, setTransitEncryption } from '@keelson/shared/web'
+import { getTransitEncryption, updateSettings } from '@keelson/shared/web'
 import type { JSX } from 'preact'
 import { type Action, ActionButtons, NEW_RESOURCE } from '../../actions/index.ts'
 import { type Column, CopyCommand, QueryView, Section, Table } from '../../components/index.ts'
@@ -21,11 +21,12 @@ function switchAction(enabled: boolean): Action<Named> {
   return {
     title: enabled ? 'Enable encryption' : 'Disable encryption',
     done: 'started',
-    method: 'SetTransitEncryption',
-    commandOf: () =>
-      `keelson cluster settings set network.transit-encryption=${enabled ? 'on' : 'off'}`,
-    async run(_row, _values, dryRun) {
-      await callApi(setTransitEncryption, { enabled, dryRun })
+    method: 'UpdateSettings',
+    async run(_row, _values, { send }) {
+      await send(updateSettings, {
+        values: { 'network.transit-encryption': enabled ? 'on' : 'off' },
+      })
+
       return `nodes switch to ${enabled ? 'WireGuard' : 'plain text'} one at a time`
     },
   }

@@ -59,7 +59,6 @@ const portRow = ({ port, protocol, targetPort }: LoadBalancerPort): Values => ({
 })
 
 const FORM: ResourceForm<LoadBalancer, GetLoadBalancerResponse> = {
-  kind: 'LoadBalancer',
   noun: 'load balancer',
   command: 'load-balancer',
   create: createLoadBalancer,
@@ -122,9 +121,5 @@ export const CREATE_LOAD_BALANCER: Action<Managed> = createAction(FORM)
 /** Actions on existing load balancers. */
 export const LOAD_BALANCER_ACTIONS: readonly Action<LoadBalancer>[] = [
   editAction(FORM),
-  deleteAction(
-    'load-balancer',
-    deleteLoadBalancer,
-    ({ status }: LoadBalancer) => `releases ${status.address}`,
-  ),
+  deleteAction(deleteLoadBalancer, ({ status }: LoadBalancer) => `releases ${status.address}`),
 ]

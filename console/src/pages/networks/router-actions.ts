@@ -38,7 +38,6 @@ const ROUTE_COLUMNS: readonly Field[] = [
 ]
 
 const FORM: ResourceForm<Router, GetRouterResponse> = {
-  kind: 'Router',
   noun: 'router',
   command: 'router',
   create: createRouter,
@@ -115,7 +114,6 @@ export const CREATE_ROUTER: Action<Managed> = createAction(FORM)
 export const ROUTER_ACTIONS: readonly Action<Router>[] = [
   editAction(FORM),
   deleteAction(
-    'router',
     deleteRouter,
     ({ spec, status }: Router) =>
       `disconnects ${countWithNoun(spec.networks.length, 'network')} ` +

@@ -1,20 +1,8 @@
 /** The dialogs for the steps of a disk replacement. */
 import type { Disk, StoragePool } from '@keelson/shared/model'
-import {
-  callApi,
-  createStoragePool,
-  deleteStoragePool,
-  drainDisk,
-  wipeDisk,
-} from '@keelson/shared/web'
-import {
-  type Action,
-  type Managed,
-  useFreeDisks,
-  withDeletedSnapshots,
-} from '../../actions/index.ts'
+import { createStoragePool, deleteStoragePool, drainDisk, wipeDisk } from '@keelson/shared/web'
+import { type Action, type Managed, useFreeDisks } from '../../actions/index.ts'
 import { bytes, countWithNoun } from '../../format.ts'
-import { applyCommand, cli } from '../../forms/index.ts'
 import { type Replacement, recreatedSpec } from './replacement-progress.ts'
 
 /** The subject of an action. Requests use the UID, because a new disk can get the same name. */
@@ -29,14 +17,13 @@ export const DRAIN_DISK: Action<DiskRow> = {
   title: 'Drain',
   done: 'started',
   method: 'DrainDisk',
-  commandOf: ({ meta }) => cli('disk drain', [meta.name]),
-  async run({ disk, node }, _, dryRun) {
-    const plan = await callApi(drainDisk, { node, disk: disk.uid, dryRun })
+  async run({ disk, node }, _, { dryRun, send }) {
+    const plan = await send(drainDisk, { node, disk: disk.uid })
     const blockers = plan.blockers.map(({ reason, subject }) => `${subject} cannot move: ${reason}`)
     if (dryRun && blockers.length > 0) throw new Error(blockers.join('; '))
 
     const moves = `moves ${countWithNoun(plan.steps.length, 'replica')} (${bytes(plan.copyBytes)}) out of pool ${plan.pool}`
-    return withDeletedSnapshots([moves, ...blockers].join('; '), plan.deletions)
+    return [moves, ...blockers].join('; ')
   },
 }
 
@@ -46,9 +33,8 @@ export const WIPE_DISK: Action<DiskRow> = {
   done: 'started',
   method: 'WipeDisk',
   loses: true,
-  commandOf: ({ meta }) => cli('disk wipe', [meta.name]),
-  async run({ disk, node }, _, dryRun) {
-    await callApi(wipeDisk, { node, disk: disk.uid, dryRun })
+  async run({ disk, node }, _, { send }) {
+    await send(wipeDisk, { node, disk: disk.uid })
     return `with the serial number ${disk.serial ?? 'unknown'} loses all its data`
   },
 }
@@ -57,9 +43,8 @@ export const DELETE_DRAINED_POOL: Action<StoragePool> = {
   title: 'Delete pool',
   done: 'deleted',
   method: 'DeleteStoragePool',
-  commandOf: ({ meta, spec }) => cli('pool delete', [`${spec.node}/${meta.name}`]),
-  async run({ meta: { name, uid }, spec: { node } }, _, dryRun) {
-    await callApi(deleteStoragePool, { name, node, expectedUid: uid, dryRun })
+  async run({ meta: { name, uid }, spec: { node } }, _, { send }) {
+    await send(deleteStoragePool, { name, node, expectedUid: uid })
     return 'holds no replicas or snapshots'
   },
 }
@@ -76,11 +61,9 @@ export function recreatePoolAction(old: Replacement): Action<StoragePool> {
     fieldsOf: () => [
       { name: 'disk', label: 'New disk', kind: 'choice', required: true, useOptions: useFreeDisks },
     ],
-    commandOf: (_, { disk = '' }) =>
-      applyCommand('StoragePool', { name, labels }, recreatedSpec(old, disk)),
-    async run(_, { disk = '' }, dryRun) {
-      const request = { name, labels, spec: recreatedSpec(old, disk), dryRun }
-      const { diskPlans } = await callApi(createStoragePool, request)
+    async run(_, { disk = '' }, { send }) {
+      const request = { name, labels, spec: recreatedSpec(old, disk) }
+      const { diskPlans } = await send(createStoragePool, request)
       const unusable = diskPlans.find(({ problem }) => problem)
       if (unusable) throw new Error(`${unusable.disk}: ${unusable.problem}`)
 

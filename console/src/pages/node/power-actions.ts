@@ -1,8 +1,7 @@
 /** The dialogs that switch a node's power through its BMC. */
 import type { Node, NodePowerAction } from '@keelson/shared/model'
-import { callApi, setNodePower } from '@keelson/shared/web'
+import { setNodePower } from '@keelson/shared/web'
 import type { Action, Field } from '../../actions/index.ts'
-import { cli } from '../../forms/index.ts'
 
 const FORCE: Field = {
   name: 'force',
@@ -19,11 +18,9 @@ function powerAction(action: NodePowerAction, effect: string): Action<Node> {
     done: 'done',
     method: 'SetNodePower',
     ...(action !== 'On' && { loses: true, fieldsOf: () => [FORCE] }),
-    commandOf: ({ meta }, { force }) =>
-      cli(`node power ${verb}`, [meta.name], { force: Boolean(force) }),
-    async run({ meta: { name, uid } }, { force }, dryRun) {
-      const request = { name, action, force: Boolean(force), expectedUid: uid, dryRun }
-      const { warnings } = await callApi(setNodePower, request)
+    async run({ meta: { name, uid } }, { force }, { send }) {
+      const request = { name, action, force: Boolean(force), expectedUid: uid }
+      const { warnings } = await send(setNodePower, request)
       return [effect, ...warnings].join('; ')
     },
   }

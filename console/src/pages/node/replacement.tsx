@@ -47,7 +47,7 @@ function abandonAction({ pool }: Replacement, forget: () => void): Action<Storag
     done: 'abandoned',
     method: 'CreateStoragePool',
     isDestructive: true,
-    async run(_row, _values, dryRun) {
+    async run(_row, _values, { dryRun }) {
       if (!dryRun) forget()
 
       return `the settings of the deleted pool ${pool.meta.name} are forgotten, so you have to enter them again`

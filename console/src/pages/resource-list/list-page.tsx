@@ -2,6 +2,7 @@
 import { callApi } from '@keelson/shared/web'
 import { useMemo } from 'preact/hooks'
 import { ActionButtons, type Managed, NEW_RESOURCE } from '../../actions/index.ts'
+import { cli } from '../../commands/index.ts'
 import { CopyCommand, List, QueryView, usePageKeys } from '../../components/index.ts'
 import {
   filterToCliCommand,
@@ -16,7 +17,6 @@ import {
   useTotal,
 } from '../../data/index.ts'
 import { count, countWithNoun, pluralOf } from '../../format.ts'
-import { cli } from '../../forms/index.ts'
 import { useRedraw } from '../../redraw.ts'
 import type { HashRoute } from '../../route.ts'
 import { setQuery } from '../../route.ts'

@@ -1,12 +1,11 @@
 /** The table of tasks, which the API and the CLI call operations. */
 import type { Operation } from '@keelson/shared/model'
-import { callApi, cancelOperation, listOperations, serverNow } from '@keelson/shared/web'
+import { cancelOperation, listOperations, serverNow } from '@keelson/shared/web'
 import type { JSX } from 'preact'
 import { type Action, ActionButtons } from '../../actions/index.ts'
 import { type Column, QueryView, State, Subject, Table } from '../../components/index.ts'
 import { useQuery } from '../../data/index.ts'
 import { ago, duration, formatDateTime } from '../../format.ts'
-import { cli } from '../../forms/index.ts'
 import { routeHref } from '../../route.ts'
 import { OPERATION_PHASES, taskTitle } from '../../status-labels.ts'
 
@@ -25,10 +24,9 @@ const CANCEL: Action<Operation> = {
   title: 'Cancel task',
   done: 'cancelled',
   method: 'CancelOperation',
-  commandOf: ({ meta }) => cli('operation cancel', [meta.name]),
-  async run(task, _, dryRun) {
-    const { deletions } = await callApi(cancelOperation, { name: task.meta.name, dryRun })
-    const deleted = [...(deletions?.volumes ?? []), ...(deletions?.snapshots ?? [])]
+  async run(task, _, { send }) {
+    const { deletions } = await send(cancelOperation, { name: task.meta.name })
+    const deleted = deletions?.volumes ?? []
     const outcome = AFTER_CANCELLATION[task.kind] ?? 'stops'
     return deleted.length > 0 ? `${outcome}, and deletes ${deleted.join(', ')}` : outcome
   },

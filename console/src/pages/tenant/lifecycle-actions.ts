@@ -1,10 +1,10 @@
 /** Defines the dialogs that suspend and resume a tenant, or delete it with all it owns. */
 
 import type { Tenant } from '@keelson/shared/model'
-import { callApi, deleteTenant, resumeTenant, suspendTenant } from '@keelson/shared/web'
-import { type Action, withEffects } from '../../actions/index.ts'
+import { deleteTenant, resumeTenant, suspendTenant } from '@keelson/shared/web'
+import type { Action } from '../../actions/index.ts'
 import { countWithNoun } from '../../format.ts'
-import { cli, flagValue } from '../../forms/index.ts'
+import { flagValue } from '../../forms/index.ts'
 
 const MAX_NAMED = 30
 
@@ -33,12 +33,10 @@ export const LIFECYCLE_ACTIONS: readonly Action<Tenant>[] = [
         initial: flagValue(tenant?.status.suspension?.stopVms ?? false),
       },
     ],
-    commandOf: ({ meta }, { reason, stop }) =>
-      cli('tenant suspend', [meta.name], { reason, 'stop-vms': stop === 'yes' }),
-    async run({ meta: { name, uid: expectedUid } }, { reason = '', stop }, dryRun) {
-      const request = { name, expectedUid, reason, stopVms: stop === 'yes', dryRun }
-      const { effects, unaffectedVms } = await callApi(suspendTenant, request)
-      const effect = withEffects('has only read access, as do its descendants', { effects })
+    async run({ meta: { name, uid: expectedUid } }, { reason = '', stop }, { send }) {
+      const request = { name, expectedUid, reason, stopVms: stop === 'yes' }
+      const { unaffectedVms } = await send(suspendTenant, request)
+      const effect = 'has only read access, as do its descendants'
       if (unaffectedVms.length === 0) return effect
       return `${effect}; VMs of third-party engines keep running: ${unaffectedVms.join(', ')}`
     },
@@ -48,9 +46,8 @@ export const LIFECYCLE_ACTIONS: readonly Action<Tenant>[] = [
     done: 'is resumed',
     method: 'ResumeTenant',
     appliesTo: ({ meta, status }) => status.suspension?.tenant === meta.name,
-    commandOf: ({ meta }) => cli('tenant resume', [meta.name]),
-    async run({ meta: { name, uid: expectedUid } }, _, dryRun) {
-      const { tenant } = await callApi(resumeTenant, { name, expectedUid, dryRun })
+    async run({ meta: { name, uid: expectedUid } }, _, { send }) {
+      const { tenant } = await send(resumeTenant, { name, expectedUid })
       const ancestor = tenant?.status.suspension?.tenant
       return ancestor ? `stays suspended with ${ancestor}` : 'has its access back'
     },
@@ -64,11 +61,9 @@ export const LIFECYCLE_ACTIONS: readonly Action<Tenant>[] = [
     isElsewhere: true,
     appliesTo: isBelowRoot,
     fieldsOf: () => [{ name: 'backups', label: 'Delete its backups too', kind: 'flag' }],
-    commandOf: ({ meta }, { backups }) =>
-      cli('tenant delete', [meta.name], { cascade: true, 'delete-backups': backups === 'yes' }),
-    async run({ meta: { name, uid: expectedUid } }, { backups }, dryRun) {
-      const request = { name, expectedUid, cascade: true, deleteBackups: backups === 'yes', dryRun }
-      const { deletionPlan } = await callApi(deleteTenant, request)
+    async run({ meta: { name, uid: expectedUid } }, { backups }, { send }) {
+      const request = { name, expectedUid, cascade: true, deleteBackups: backups === 'yes' }
+      const { deletionPlan } = await send(deleteTenant, request)
       const { keptBackupCount, resourceCount, resources } = deletionPlan!
       const more = resourceCount > MAX_NAMED ? ` and ${resourceCount - MAX_NAMED} more` : ''
       const kept = keptBackupCount > 0 ? `; keeps ${countWithNoun(keptBackupCount, 'backup')}` : ''

@@ -15,9 +15,10 @@ import {
   membershipAction,
   useSecurityGroups,
 } from '../../actions/index.ts'
+import { cli, shellQuote } from '../../commands/index.ts'
 import { CopyCommand, Section, Table } from '../../components/index.ts'
 import { count } from '../../format.ts'
-import { cli, shellQuote, useRouters } from '../../forms/index.ts'
+import { useRouters } from '../../forms/index.ts'
 import { routeHref } from '../../route.ts'
 import {
   FloatingIpTable,

@@ -59,13 +59,14 @@ export function paginateTable<T extends { readonly meta: ObjectMeta }>(
   if (choice.key === undefined || choice.fits) return find()
 
   // Everybody who looks at a console asks the same.
-  const { labelSelector, nameFilter } = request
+  const { labelSelector, matchDisplayName, nameFilter } = request
   const key = [
     choice.key,
     !choice.hides,
     direction,
     labelSelector,
     nameFilter,
+    matchDisplayName,
     ...Object.values(part),
   ]
 
@@ -75,7 +76,7 @@ export function paginateTable<T extends { readonly meta: ObjectMeta }>(
 function sourceOf<T extends { readonly meta: ObjectMeta }>(
   table: ReadonlyTable<T>,
   { column, ids }: CachedRows<T>,
-  { labelSelector, nameFilter }: ListRequest,
+  { labelSelector, matchDisplayName, nameFilter }: ListRequest,
   { conditions = [], fits, hides }: ListQuery<T>,
   direction: 'ascending' | 'descending',
 ): Source<T> {
@@ -97,7 +98,15 @@ function sourceOf<T extends { readonly meta: ObjectMeta }>(
   const hasLabels = parseSelector(labelSelector)
   const searched = ({ name, tenant }: ObjectMeta): string =>
     nameFilter.includes('/') ? qualifiedName(tenant, name) : localName(name)
-  if (nameFilter !== '') tests.push((row) => searched(itemAt(row).meta).includes(nameFilter))
+
+  const hasName = ({
+    meta,
+    spec,
+  }: T & { readonly spec?: { readonly displayName?: string } }): boolean =>
+    searched(meta).includes(nameFilter) ||
+    Boolean(matchDisplayName && spec?.displayName?.toLowerCase().includes(nameFilter.toLowerCase()))
+
+  if (nameFilter !== '') tests.push((row) => hasName(itemAt(row)))
   if (labelSelector !== '') tests.push((row) => hasLabels(itemAt(row).meta.labels))
   if (hides) tests.push((row) => !hides(itemAt(row)))
   if (fits) tests.push((row) => fits(itemAt(row)))

@@ -1,8 +1,10 @@
 /** The topology page. The tenant and the trace are kept in the URL. */
+
 import type { TraceStep, TrafficProtocol } from '@keelson/shared/model'
 import { listTenants, type TracePacketsResponse, tracePackets } from '@keelson/shared/web'
 import type { JSX } from 'preact'
 import { hasPorts, PROTOCOL_FIELD } from '../../../actions/index.ts'
+import { cli } from '../../../commands/index.ts'
 import {
   CopyCommand,
   Glyph,
@@ -13,7 +15,6 @@ import {
 } from '../../../components/index.ts'
 import { useQuery } from '../../../data/index.ts'
 import {
-  cli,
   type Field,
   Fields,
   FULL_PAGE,

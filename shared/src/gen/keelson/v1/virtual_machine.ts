@@ -1056,6 +1056,8 @@ export interface ListVirtualMachinesRequest {
   skip: number;
   /** Whether to return total_size. */
   countTotal: boolean;
+  /** Whether name_filter also matches spec.display_name, in any case. */
+  matchDisplayName?: boolean | undefined;
 }
 
 /** A page of VMs. */
@@ -5996,6 +5998,7 @@ function createBaseListVirtualMachinesRequest(): ListVirtualMachinesRequest {
     orderBy: "",
     skip: 0,
     countTotal: false,
+    matchDisplayName: undefined,
   };
 }
 
@@ -6030,6 +6033,9 @@ export const ListVirtualMachinesRequest: MessageFns<ListVirtualMachinesRequest> 
     }
     if (message.countTotal !== false) {
       writer.uint32(104).bool(message.countTotal);
+    }
+    if (message.matchDisplayName !== undefined) {
+      writer.uint32(112).bool(message.matchDisplayName);
     }
     return writer;
   },
@@ -6127,6 +6133,14 @@ export const ListVirtualMachinesRequest: MessageFns<ListVirtualMachinesRequest> 
             message.countTotal = reader.bool();
             continue;
           }
+          case 14: {
+            if (tag !== 112) {
+              break;
+            }
+
+            message.matchDisplayName = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -6177,6 +6191,11 @@ export const ListVirtualMachinesRequest: MessageFns<ListVirtualMachinesRequest> 
         : isSet(object.count_total)
         ? globalThis.Boolean(object.count_total)
         : false,
+      matchDisplayName: isSet(object.matchDisplayName)
+        ? globalThis.Boolean(object.matchDisplayName)
+        : isSet(object.match_display_name)
+        ? globalThis.Boolean(object.match_display_name)
+        : undefined,
     };
   },
 
@@ -6212,6 +6231,9 @@ export const ListVirtualMachinesRequest: MessageFns<ListVirtualMachinesRequest> 
     if (message.countTotal !== false) {
       obj.countTotal = message.countTotal;
     }
+    if (message.matchDisplayName !== undefined) {
+      obj.matchDisplayName = message.matchDisplayName;
+    }
     return obj;
   },
 
@@ -6230,6 +6252,7 @@ export const ListVirtualMachinesRequest: MessageFns<ListVirtualMachinesRequest> 
     message.orderBy = object.orderBy ?? "";
     message.skip = object.skip ?? 0;
     message.countTotal = object.countTotal ?? false;
+    message.matchDisplayName = object.matchDisplayName ?? undefined;
     return message;
   },
 };

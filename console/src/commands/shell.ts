@@ -1,4 +1,4 @@
-/** Builds the CLI command equivalent to a form, quoted for pasting into a POSIX shell. */
+/** Builds CLI commands, quoted for pasting into a POSIX shell. */
 
 /** Flags by name. An array repeats its flag; false, "" and undefined omit it, so an empty
  * value is passed as [""]. */
@@ -18,25 +18,14 @@ export function cli(verb: string, args: readonly string[], flags: Flags = {}): s
   return [`keelson ${verb}`, ...[...args, ...options].map(shellQuote)].join(' ')
 }
 
-/** Identifies the resource of a manifest. */
-export interface ManifestMeta {
-  readonly name: string
-  readonly tenant?: string | undefined
-  readonly labels?: Readonly<Record<string, string>>
-}
-
-/** `keelson apply` with an inline manifest. In `spec`, null unsets a field. */
-export function applyCommand(
-  kind: string,
-  { labels, name, tenant }: ManifestMeta,
-  spec: object,
-): string {
-  const manifest = { kind, meta: { name, tenant: tenant || undefined, labels }, spec }
-  return withJsonInput('keelson apply -f -', manifest)
-}
-
 /** A command that reads `input` as JSON from a here-document. */
 export function withJsonInput(command: string, input: object): string {
   // JSON escapes line breaks, so no value can end the here-document.
   return `${command} <<'EOF'\n${JSON.stringify(input, undefined, 2)}\nEOF`
+}
+
+/** A size that `parseSize` reads back exactly. */
+export function sizeValue(sizeBytes: number): string {
+  if (sizeBytes % 2 ** 30 === 0) return `${sizeBytes / 2 ** 30}GiB`
+  return sizeBytes % 2 ** 20 === 0 ? `${sizeBytes / 2 ** 20}MiB` : String(sizeBytes)
 }
