@@ -42,6 +42,8 @@ async function main(invocation: Invocation): Promise<number> {
       await handOverConnection({ address, port: Number(port) })
       return 0
     }
+    case 'read-backup':
+      return (await import('./storage/backups/index.ts')).serveReaderRequest()
     case 'watchdog': {
       const { runWatchdogCommand } = await import('./commands/watchdog.ts')
       runWatchdogCommand(invocation.args)

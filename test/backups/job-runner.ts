@@ -5,9 +5,21 @@ import { errorChain } from '@keelson/shared/errors'
 import type { DesiredItem } from '@keelson/shared/model'
 import type { ItemReport, ItemSpec } from '@keelson/shared/node-items'
 import { systemClock, systemRng } from '@keelson/shared/runtime'
-import { type NodeStorage, startRunner } from '../../agent/src/reconcile/index.ts'
+import {
+  type NodeDriverDeps,
+  type NodeStorage,
+  startRunner,
+} from '../../agent/src/reconcile/index.ts'
 import { createBackupDriver } from '../../agent/src/storage/backups/index.ts'
 import type { PoolConfig, StorageDriver } from '../../agent/src/storage/pools/index.ts'
+
+/** `BACKUP_AGENT` names a packed agent to use instead of the source. */
+export function agentCommand(): string[] {
+  const { BACKUP_AGENT: packed } = process.env
+  return packed
+    ? [packed]
+    : [process.execPath, join(import.meta.dirname, '../../agent/src/main.ts')]
+}
 
 /** A job as the coordinator sends it. */
 export type JobSpec = ItemSpec<'backupJob'>
@@ -36,6 +48,8 @@ export interface JobRunner extends AsyncDisposable {
 export function startJobRunner(
   driver: StorageDriver,
   { deviceDirectory, pool, stateDirectory }: NodePaths,
+  pollStateFiles: NodeDriverDeps['pollStateFiles'] = () =>
+    Promise.reject(new Error('no coordinator')),
 ): JobRunner {
   const storage: NodeStorage = {
     snapshot: (uid) => ({
@@ -58,8 +72,11 @@ export function startJobRunner(
     [
       (context) =>
         createBackupDriver(
-          join(stateDirectory, 'backups'),
-          () => Promise.reject(new Error('no coordinator')),
+          {
+            directory: join(stateDirectory, 'backups'),
+            agentCommand: agentCommand(),
+            pollStateFiles,
+          },
           context,
         ),
     ],

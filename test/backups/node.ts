@@ -11,7 +11,7 @@ import { runTool } from '../../agent/src/storage/pools/file/testing.ts'
 import type { JobOutcome, JobRequest } from './job-main.ts'
 import { type JobReport, type JobSpec, type NodePaths, startJobRunner } from './job-runner.ts'
 
-/** A SIGKILL during one of a job's restic runs. It misses if the job ends first. */
+/** A SIGKILL during a job's run of restic or of the reader. It misses if the job ends first. */
 export interface Kill {
   /** The agent is restarted afterward. It can be killed only with a file pool. */
   readonly victim: 'restic' | 'agent'
@@ -164,7 +164,8 @@ async function waitForRestic(
 
   do {
     for (const pid of (await read(`/proc/${parent}/task/${parent}/children`)).split(' ')) {
-      if ((await read(`/proc/${pid}/comm`)) !== 'restic\n') continue
+      const isRestic = (await read(`/proc/${pid}/comm`)) === 'restic\n'
+      if (!isRestic && !(await read(`/proc/${pid}/cmdline`)).endsWith('read-backup\0')) continue
       if (seen.add(pid).size >= run) dueAt ??= Date.now() + afterMs
       if (dueAt !== undefined && Date.now() >= dueAt) return Number(pid)
     }

@@ -1,14 +1,14 @@
 /** A real S3 server on the loopback interface. */
-import { execFile, spawn } from 'node:child_process'
+import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
-import { promisify } from 'node:util'
 import type { BackupTargetAccess } from '@keelson/shared/node-items'
 import { freePort } from '@keelson/shared/testing'
 import { AwsClient } from 'aws4fetch'
+import { programPath } from './programs.ts'
 
 /** A server with one bucket. */
 export interface S3Server extends AsyncDisposable {
@@ -21,10 +21,10 @@ const KEYS = { accessKeyId: 'test-access-key', secretAccessKey: 'test-secret-key
 
 /** Resolves when the server accepts writes. */
 export async function startSeaweedFs(): Promise<S3Server> {
-  const { stdout } = await promisify(execFile)(join(import.meta.dirname, 'get-seaweedfs'))
+  const weed = await programPath('weed')
   const directory = await mkdtemp(join(tmpdir(), 'keelson-s3-'))
   const port = await freePort()
-  const args = ['--pdeathsig', 'KILL', stdout.trim(), ...(await configure(directory, port))]
+  const args = ['--pdeathsig', 'KILL', weed, ...(await configure(directory, port))]
   const env = { PATH: process.env.PATH, HOME: directory, TMPDIR: directory }
   const server = spawn('setpriv', args, {
     cwd: directory,

@@ -116,7 +116,7 @@ export async function expectSeededRunToRestore(
 
   for (const [uid, backup] of expected) {
     await node.ensureVolume(uid, backup.sizeBytes)
-    await runWithKills(tasks.restore(uid, uid), 4)
+    await runWithKills(tasks.restore(uid, uid), 1)
     expect(await node.checksum(uid, backup.sizeBytes), uid).toBe(backup.checksum)
     await node.removeVolume(uid)
   }

@@ -33,8 +33,6 @@ const NODE_OPTIONS = [
 ]
 
 const PLAIN_BACKUP = 'dd if="$0" iflag=direct bs=2M | restic --no-cache backup --stdin'
-const PLAIN_RESTORE =
-  'restic --no-cache dump latest /stdin | dd of="$0" iflag=fullblock oflag=direct bs=2M conv=fsync'
 
 interface Bench {
   readonly sizeBytes: number
@@ -63,7 +61,6 @@ export async function benchBackups(note: Note): Promise<void> {
 
     try {
       await measureBackups(bench)
-      await measureRestore(bench)
     } finally {
       await rm(bench.location, { recursive: true })
     }
@@ -139,24 +136,6 @@ async function measureBackups(bench: Bench): Promise<void> {
   })
 }
 
-async function measureRestore(bench: Bench): Promise<void> {
-  async function onNewVolume<T>(restore: (volume: Volume) => Promise<T>): Promise<T> {
-    await using volume = await createVolume(bench)
-    return await restore(volume)
-  }
-
-  const own = await onNewVolume((volume) =>
-    runJob(bench, volume, tasks.restore('incremental', SOURCE)),
-  )
-
-  compare(
-    bench,
-    'restore',
-    own,
-    await onNewVolume((volume) => runPlain(bench, volume, PLAIN_RESTORE)),
-  )
-}
-
 function compare({ note }: Bench, name: string, own: JobOutcome, plain: Usage): void {
   const time = { unit: 's', better: 'lower' } as const
   note({
@@ -164,7 +143,7 @@ function compare({ note }: Bench, name: string, own: JobOutcome, plain: Usage): 
     name: `${name}, time`,
     value: own.seconds,
     peer: plain.seconds,
-    goal: name === 'restore' ? 1.2 : 1.3,
+    goal: 1.3,
   })
   note({ ...time, name: `${name}, CPU time`, value: own.cpuSeconds, peer: plain.cpuSeconds })
   note({

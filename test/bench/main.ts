@@ -35,6 +35,8 @@ const USUAL = [
   'packing',
   'storage',
   'backups',
+  'restores',
+  'maintenance',
   'sparse-restore',
   'apps',
   'oversized',

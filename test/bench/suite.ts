@@ -9,6 +9,8 @@ const SUITES: Readonly<Record<string, () => Promise<(note: Note) => Promise<void
   apps: async () => (await import('./apps.ts')).benchApps,
   archive: async () => (await import('./archive.ts')).benchArchive,
   backups: async () => (await import('./backups.ts')).benchBackups,
+  maintenance: async () => (await import('./maintenance.ts')).benchMaintenance,
+  restores: async () => (await import('./restores.ts')).benchRestores,
   'sparse-restore': async () => (await import('./backups.ts')).benchSparseRestore,
   console: async () => (await import('./console.ts')).benchConsole,
   calls: async () => (await import('./calls.ts')).benchCalls,

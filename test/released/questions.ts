@@ -264,6 +264,8 @@ export const QUESTIONS: Readonly<Record<string, object | ((answers: Answers) => 
   WatchBackups: {},
   RestoreBackup: { backup: 'sunday', name: 'other', dryRun },
   VerifyBackup: { name: 'sunday' },
+  BrowseBackup: { name: 'sunday' },
+  DownloadBackupFile: { name: 'sunday', path: '/etc/hosts' },
   AssignBackup: { name: 'sunday', tenant: 'root', dryRun },
   DeleteBackup: { name: 'mail-sunday', dryRun },
   CreateSchedule: {

@@ -203,7 +203,7 @@ export const OTHER_METHODS: Readonly<Record<string, string>> = {
     ResolveSplitBrain RestoreDisk RestoreNode RestoreStoragePool ResumeRebalance ResumeTenant
     ScanBackupTarget ShutDownCluster StartCluster SuspendTenant TestNotificationTarget
     UnlockStoragePool UnrescueVirtualMachine VerifyBackup VerifyVolume WipeDisk WriteConsole
-    AssignBackup`,
+    AssignBackup BrowseBackup DownloadBackupFile`,
 }
 
 /** Text fields that name no source, as "Message.field", "Message.*" or "Method:Message.field". */

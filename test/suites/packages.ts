@@ -17,6 +17,7 @@ type Tool = readonly [tool: string, debianPackage: string, users: readonly strin
 /** Tests that run agents or inspect processes. */
 const AGENTS = ['agent', 'shared/src/exec', 'test/']
 const BACKUPS = ['test/backups', 'test/bench/backups']
+const BACKUP_FILES = ['test/machines/backup-files']
 const FILE_SYSTEMS = ['agent', 'coordinator/src/store', 'test/kubernetes', ...BACKUPS]
 /** Tests that boot guests. */
 const GUESTS = ['agent/src/vms', 'test/machines', 'test/bench/machines']
@@ -94,6 +95,9 @@ const COMMON_TOOLS: readonly Tool[] = [
 /** The first tier has pure tests in the same directories, and installs none of these. */
 const INTEGRATION_TOOLS: readonly Tool[] = [
   ['/usr/bin/python3', 'python3', ['test/examples']],
+  ['guestfish', 'guestfish', BACKUP_FILES],
+  ['/usr/lib/x86_64-linux-gnu/guestfs/supermin.d/packages-xfs', 'libguestfs-xfs', BACKUP_FILES],
+  ['/vmlinuz', 'linux-image-amd64', BACKUP_FILES],
   ['fence_ipmilan', 'fence-agents', ['test/fencing']],
   ['ipmi_sim', 'openipmi', ['test/fencing']],
   ['ipmitool', 'ipmitool', ['test/fencing']],

@@ -16,7 +16,13 @@ export type Invocation =
   | { readonly command: 'run'; readonly options: RunOptions }
   | { readonly command: 'plan'; readonly options: PlanOptions }
   | {
-      readonly command: 'inventory' | 'record-fixture' | 'hand-over' | 'connect' | 'watchdog'
+      readonly command:
+        | 'inventory'
+        | 'record-fixture'
+        | 'hand-over'
+        | 'connect'
+        | 'read-backup'
+        | 'watchdog'
       readonly args: readonly string[]
     }
   | { readonly command: 'help' | 'version' }
@@ -131,6 +137,7 @@ export function parseInvocation(args: readonly string[], env: Environment = {}):
     first === 'record-fixture' ||
     first === 'hand-over' ||
     first === 'connect' ||
+    first === 'read-backup' ||
     first === 'watchdog'
   ) {
     return { command: first, args: rest }

@@ -21,3 +21,6 @@ export async function* findProcesses(name: RegExp): AsyncGenerator<number> {
     if (name.test((await readProcessFile(pid, 'comm')).trim())) yield pid
   }
 }
+
+export { isKvmFault, runTestGuest } from './kvm-probe.ts'
+export * from './own-command.ts'

@@ -7,8 +7,8 @@ import { createLogger } from '@keelson/shared/logging'
 import type { NodeHypervisor } from '@keelson/shared/model'
 import { systemClock } from '@keelson/shared/runtime'
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
+import { runTestGuest } from '../processes/index.ts'
 import { createHypervisorProbe, domainTypeOf } from './hypervisor.ts'
-import { runTestGuest } from './kvm-probe.ts'
 import type { Libvirt } from './libvirt/index.ts'
 
 const { signal } = new AbortController()

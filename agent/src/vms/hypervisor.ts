@@ -4,8 +4,8 @@ import { join } from 'node:path'
 import { isCode } from '@keelson/shared/errors'
 import { type CommandRunner, findTool } from '@keelson/shared/exec'
 import type { NodeHypervisor } from '@keelson/shared/model'
+import { isKvmFault, runTestGuest } from '../processes/index.ts'
 import type { DriverContext } from '../reconcile/index.ts'
-import { isKvmFault, runTestGuest } from './kvm-probe.ts'
 import { type Libvirt, queryCpuCapabilities } from './libvirt/index.ts'
 
 export interface ProbeDeps {

@@ -21,7 +21,7 @@ import {
 } from './status.ts'
 
 /** Duration of a live migration. */
-const MIGRATION_MS = 5_000
+export const MIGRATION_MS = 5_000
 
 interface Guest {
   desired: DesiredVm

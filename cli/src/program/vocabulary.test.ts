@@ -26,11 +26,11 @@ async function helpOf(...words: string[]): Promise<string> {
 }
 
 describe("the CLI's list of standard verbs and common flags", () => {
-  it('has at most 72 verbs, and exactly the verbs that the commands use', () => {
+  it('has at most 73 verbs, and exactly the verbs that the commands use', () => {
     const used = commands.filter(([path]) => path.includes(' ')).map(([, { name }]) => name)
 
     expect(new Set(used)).toEqual(new Set(Object.keys(VERBS)))
-    expect(Object.keys(VERBS).length).toBeLessThanOrEqual(72)
+    expect(Object.keys(VERBS).length).toBeLessThanOrEqual(73)
   })
 
   it('matches the value placeholders and short flags that the commands use, and assigns no short flag twice', () => {

@@ -14,6 +14,7 @@ export const VERBS: Readonly<Record<string, string>> = {
   simulate: 'predict the effect of failures and changes',
   render: 'print generated configuration',
   export: 'write data out in a portable format',
+  get: 'download a file',
 
   create: 'make a new resource',
   update: 'change a resource with flags',

@@ -24,3 +24,9 @@ export const NEW_IN_SCHEMA_27: NewFeatures = {
   volume: ({ status: { migration, move } }) =>
     migration?.isStaged || move?.followsVm ? 'staging replica' : undefined,
 }
+
+/** Features that need schema version 32. */
+export const NEW_IN_SCHEMA_32: NewFeatures = {
+  dataBackupJob: ({ spec }) => (spec.task.type === 'Browse' ? 'open backup' : undefined),
+  operation: ({ kind }) => (kind === 'BackupBrowse' ? 'open backup' : undefined),
+}

@@ -15,7 +15,12 @@ import {
   type StoredSchemaVersions,
   type Write,
 } from './records.ts'
-import { NEW_IN_SCHEMA_26, NEW_IN_SCHEMA_27, type NewFeatures } from './schema-features.ts'
+import {
+  NEW_IN_SCHEMA_26,
+  NEW_IN_SCHEMA_27,
+  NEW_IN_SCHEMA_32,
+  type NewFeatures,
+} from './schema-features.ts'
 import { withQuorumHistory, withSoleCopies } from './schema-sole-copies.ts'
 import { createSectionParser } from './shared-facts.ts'
 
@@ -217,6 +222,7 @@ const CHANGES_BY_VERSION: Readonly<Record<number, SchemaChange>> = {
   29: { adds: [] },
   30: { adds: ['managedApp'] },
   31: { adds: ['managedAppUsage'] },
+  32: additive(NEW_IN_SCHEMA_32, []),
 }
 
 const NEWEST = Math.max(...Object.keys(CHANGES_BY_VERSION).map(Number))

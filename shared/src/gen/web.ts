@@ -537,7 +537,7 @@ export const watchBackups: Method<{ readonly labelSelector?: string; readonly re
   answer: () => WatchBackupsResponseShape,
 }
 
-export const restoreBackup: Method<{ readonly backup?: string; readonly name?: string; readonly disk?: string; readonly storageClass?: string; readonly pool?: string; readonly replicas?: number; readonly start?: boolean; readonly labels?: Readonly<Record<string, string>>; readonly dryRun?: boolean; readonly expectedUid?: string }, RestoreBackupResponse> = {
+export const restoreBackup: Method<{ readonly backup?: string; readonly name?: string; readonly disk?: string; readonly storageClass?: string; readonly pool?: string; readonly replicas?: number; readonly start?: boolean; readonly labels?: Readonly<Record<string, string>>; readonly dryRun?: boolean; readonly expectedUid?: string; readonly forVirtualMachine?: string }, RestoreBackupResponse> = {
   path: '/keelson.v1.BackupService/RestoreBackup',
   answer: () => RestoreBackupResponseShape,
 }
@@ -545,6 +545,16 @@ export const restoreBackup: Method<{ readonly backup?: string; readonly name?: s
 export const verifyBackup: Method<{ readonly name?: string; readonly expectedUid?: string }, VerifyBackupResponse> = {
   path: '/keelson.v1.BackupService/VerifyBackup',
   answer: () => VerifyBackupResponseShape,
+}
+
+export const browseBackup: Method<{ readonly name?: string; readonly expectedUid?: string; readonly filesystem?: string; readonly path?: string; readonly pageToken?: string }, BrowseBackupResponse> = {
+  path: '/keelson.v1.BackupService/BrowseBackup',
+  answer: () => BrowseBackupResponseShape,
+}
+
+export const downloadBackupFile: Method<{ readonly name?: string; readonly expectedUid?: string; readonly filesystem?: string; readonly path?: string }, DownloadBackupFileResponse> = {
+  path: '/keelson.v1.BackupService/DownloadBackupFile',
+  answer: () => DownloadBackupFileResponseShape,
 }
 
 export const assignBackup: Method<{ readonly name?: string; readonly tenant?: string; readonly dryRun?: boolean; readonly expectedUid?: string }, AssignBackupResponse> = {
@@ -1988,6 +1998,22 @@ export interface RestoreBackupResponse {
 
 export interface VerifyBackupResponse {
   readonly operation: string
+}
+
+export interface BrowseBackupResponse {
+  readonly operation: string
+  readonly isOpen: boolean
+  readonly filesystems: readonly model.BackupFilesystem[]
+  readonly files: readonly model.BackupFile[]
+  readonly nextPageToken: string
+  readonly needsFilesystem: boolean
+  readonly isDirectory: boolean
+}
+
+export interface DownloadBackupFileResponse {
+  readonly file?: model.BackupFile
+  readonly data: string
+  readonly isComplete: boolean
 }
 
 export interface AssignBackupResponse {
@@ -4878,6 +4904,41 @@ const RestoreBackupResponseShape: Shape = {
 
 const VerifyBackupResponseShape: Shape = {
   operation: '',
+}
+
+const BrowseBackupResponseShape: Shape = {
+  operation: '',
+  isOpen: false,
+  filesystems: [() => BackupFilesystemShape],
+  files: [() => BackupFileShape],
+  nextPageToken: '',
+  needsFilesystem: false,
+  isDirectory: false,
+}
+
+const BackupFilesystemShape: Shape = {
+  name: '',
+  disk: '',
+  type: '',
+  mountPoint: '',
+  isReadable: false,
+}
+
+const BackupFileShape: Shape = {
+  name: '',
+  type: { after: 'BACKUP_FILE_TYPE_' },
+  sizeBytes: 0,
+  modifiedAt: TIME,
+  mode: 0,
+  ownerUid: 0,
+  ownerGid: 0,
+  linkTarget: '',
+}
+
+const DownloadBackupFileResponseShape: Shape = {
+  file: { maybe: () => BackupFileShape },
+  data: '',
+  isComplete: false,
 }
 
 const AssignBackupResponseShape: Shape = {

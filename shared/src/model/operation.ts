@@ -26,6 +26,7 @@ export const OPERATION_KINDS = Object.keys({
   BackupCreate: 0,
   BackupVerify: 0,
   BackupRestore: 0,
+  BackupBrowse: 0,
   VirtualMachineRollback: 0,
   VirtualMachineClone: 0,
   VirtualMachineImport: 0,

@@ -76,7 +76,7 @@ const task = v.variant('type', [
   }),
   /** Completes a backup: checks that its layers exist, stores the manifest and reads it back. */
   v.object({ type: v.literal('Commit'), repository, manifest: backupManifest }),
-  /** Writes one disk to a new volume, reads it back and compares checksums. */
+  /** Writes one disk to a volume, and reads it back. */
   v.object({
     type: v.literal('Restore'),
     repository,
@@ -91,6 +91,14 @@ const task = v.variant('type', [
   }),
   /** Reads the manifest and all layers, and compares checksums. */
   v.object({ type: v.literal('Verify'), repository, backup: backupUid }),
+  /** Opens the disks' file systems, reports `isOpen`, and answers requests until it is idle. */
+  v.object({
+    type: v.literal('Browse'),
+    repository,
+    backup: backupUid,
+    /** The disks with 4 KiB sectors, by name. */
+    largeSectorDisks: v.array(v.string()),
+  }),
   /**
    * Removes complete or partial backups, except for layers that others need, and frees the space.
    * It must not overlap with other jobs on the same repository.
@@ -108,6 +116,12 @@ const task = v.variant('type', [
 
 /** The capability of a node that runs the task Relay. */
 export const STATE_RELAY_CAPABILITY = 'stateRelay'
+
+/** The capability of a node that runs the task Browse. */
+export const BROWSE_CAPABILITY = 'backupBrowse'
+
+/** How many of those tasks a node runs at a time. Each has a VM of 768 MiB. */
+export const BROWSE_JOBS_PER_NODE = 2
 
 /** The schema of `BackupFailure`. */
 export const backupFailure = v.picklist([
@@ -137,6 +151,10 @@ const status = v.object({
   /** Progress of Upload, Restore and Verify. */
   doneBytes: v.optional(integer(0)),
   totalBytes: v.optional(integer(0)),
+  /** The average since the start of the phase that the job's message names. */
+  bytesPerSecond: v.optional(integer(0)),
+  /** A Browse job answers requests. */
+  isOpen: v.optional(v.boolean()),
   /** Set when the job has Failed. */
   failure: v.optional(backupFailure),
   /** The whole chain, ending with the new layer. */

@@ -12,7 +12,12 @@ export type {
   BackupTask,
   RepositoryHealth,
 } from './backup-job.ts'
-export { backupFailure, STATE_RELAY_CAPABILITY } from './backup-job.ts'
+export {
+  BROWSE_CAPABILITY,
+  BROWSE_JOBS_PER_NODE,
+  backupFailure,
+  STATE_RELAY_CAPABILITY,
+} from './backup-job.ts'
 export { BFD_DOWN, type BgpSpec, SPEAKER_LINK_PREFIX } from './bgp.ts'
 export { type BridgePortSpec, HOST_NAT, INTERFACE_NAME } from './bridge.ts'
 export * from './decode.ts'

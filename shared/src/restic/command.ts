@@ -48,7 +48,12 @@ export function resticCommand(
     args: [...args, '--no-cache', '--quiet', ...limits],
     env,
     signal,
-    stallMs: STALL_MS + (limitKiB > 0 ? (1_000 * BUFFERED_BYTES) / (limitKiB * 1024) : 0),
+    stallMs: stallTimeMs(target),
     explain: (failure) => explainFailure(failure, target.location),
   }
+}
+
+/** How long a transfer may show no progress. */
+export function stallTimeMs({ bandwidthBytesPerSecond }: ReachedTarget): number {
+  return STALL_MS + (1_000 * BUFFERED_BYTES) / (bandwidthBytesPerSecond || Infinity)
 }

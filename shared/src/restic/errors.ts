@@ -30,15 +30,26 @@ export function isFailure(error: unknown, ...failures: BackupFailure[]): error i
   return error instanceof BackupError && failures.includes(error.failure)
 }
 
+const WRONG_KEY =
+  'the recovery key does not open the backup target; use the key that it was created with'
+
+const DAMAGED = 'data in the backup target is missing or corrupt; use another backup'
+
+/** No key of the repository opens with its password. */
+export function wrongKey(): BackupError {
+  return new BackupError('WrongKey', WRONG_KEY)
+}
+
+/** The error for stored data that fails a check; `problem` says which. */
+export function damagedData(problem: string): BackupError {
+  return new BackupError('Damaged', DAMAGED, { details: [problem] })
+}
+
 type Meaning = readonly [failure: BackupFailure, pattern: RegExp, message: string]
 
 /** The first match counts. Damaged is last, because an outage also makes reads fail. */
 const MEANINGS: readonly Meaning[] = [
-  [
-    'WrongKey',
-    /wrong password/,
-    'the recovery key does not open the backup target; use the key that it was created with',
-  ],
+  ['WrongKey', /wrong password/, WRONG_KEY],
   [
     'Locked',
     /already locked/,
@@ -67,7 +78,7 @@ const MEANINGS: readonly Meaning[] = [
   [
     'Damaged',
     /ciphertext verification failed|nonce is invalid|invalid data|invalid hash|index is not complete|not found in (repository|index)|<data\/.*(no such file|does not exist|too short|ReadFull|unexpected EOF)|ReadFull\(<data/,
-    'data in the backup target is missing or corrupt; use another backup',
+    DAMAGED,
   ],
 ]
 

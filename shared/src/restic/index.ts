@@ -2,9 +2,11 @@
  * Reads and writes the restic repositories in a backup target (S3 or a directory). Works with
  * restic 0.14 and later.
  */
+export { stallTimeMs } from './command.ts'
 export { BackupError, isFailure } from './errors.ts'
 export * from './inspect.ts'
 export type { ReadDepth } from './read-plan.ts'
+export * from './reader/index.ts'
 export {
   callThrough,
   type FileCall,

@@ -52,7 +52,7 @@ export interface Repository {
 }
 
 /** An entry of `restic snapshots --json`. */
-interface SnapshotJson {
+export interface SnapshotJson {
   readonly id: string
   readonly time: string
   readonly tree: string
@@ -160,7 +160,7 @@ export function openRepository(
         await run(['snapshots', '--json', '--no-lock']),
       )
 
-      return (found ?? []).map(toSnapshot).sort((a, b) => a.createdAt - b.createdAt)
+      return toSnapshots(found ?? [])
     },
     read: (id, file) =>
       streamTool(resticCommand(target, access, options, ['dump', '--no-lock', id, `/${file}`])),
@@ -195,6 +195,11 @@ export function openRepository(
 /** A directory also lists the temporary files of interrupted writes. */
 export function isId(name: string): boolean {
   return /^[\da-f]{64}$/.test(name)
+}
+
+/** Oldest first. */
+export function toSnapshots(found: readonly SnapshotJson[]): ResticSnapshot[] {
+  return found.map(toSnapshot).sort((a, b) => a.createdAt - b.createdAt)
 }
 
 function toSnapshot({ id, paths, tags = [], time, tree }: SnapshotJson): ResticSnapshot {

@@ -1,10 +1,9 @@
 /** Accesses single objects in an S3 backup target, for which restic has no commands. */
 
 import { hash } from 'node:crypto'
-import { request as httpRequest, type IncomingMessage } from 'node:http'
-import { request as httpsRequest } from 'node:https'
-import { buffer } from 'node:stream/consumers'
-import { getCACertificates } from 'node:tls'
+import { Agent as HttpAgent, request as httpRequest, type IncomingMessage } from 'node:http'
+import { Agent as HttpsAgent, request as httpsRequest } from 'node:https'
+import { createSecureContext, getCACertificates } from 'node:tls'
 import { parseXml, type XmlElement } from '@rgrove/parse-xml'
 import { AwsV4Signer } from 'aws4fetch'
 import { KeelsonError } from '../errors/index.ts'
@@ -15,6 +14,34 @@ import { BackupError, explainFailure } from './errors.ts'
 const TIMEOUT_MS = 60_000
 /** For a pack of about 16 MiB. */
 const TRANSFER_TIMEOUT_MS = 20 * 60_000
+const SILENT = Object.assign(new Error('the server sends nothing'), { code: 'timeout' })
+const BEYOND_THE_END = 416
+const TOO_MANY_REQUESTS = 429
+
+/** The regions that servers have named for targets without one, by location. */
+const regions = new Map<string, string>()
+const signingKeys = new Map<string, ArrayBuffer>()
+let pools: { readonly http: HttpAgent; readonly https: HttpsAgent } | undefined
+
+/** A part of a file. */
+export interface ByteRange {
+  readonly offsetBytes: number
+  readonly lengthBytes: number
+}
+
+/** Keeps connections open from now on. The process must retry when a server has closed one. */
+export function reuseConnections(): void {
+  const options = { keepAlive: true, maxSockets: 32 }
+  pools ??= {
+    http: new HttpAgent(options),
+    https: new HttpsAgent({ ...options, secureContext: createSecureContext(trustedCas()) }),
+  }
+}
+
+/** The same CAs as restic trusts, not those built into Node.js. */
+function trustedCas(): { readonly ca: string[] } {
+  return { ca: getCACertificates('system') }
+}
 
 interface S3Request {
   readonly method: string
@@ -90,15 +117,22 @@ export async function deleteObject(
   await send(target, { method: 'DELETE', url }, signal)
 }
 
-/** The content of the object at a URL; undefined if there is none. */
+/** The content of the object at a URL, or its part in a range; undefined if there is none. */
 export async function getObject(
   target: BackupTargetAccess,
   url: string,
   signal?: AbortSignal,
+  range?: ByteRange,
 ): Promise<Buffer | undefined> {
-  const request = { method: 'GET', url, timeoutMs: TRANSFER_TIMEOUT_MS }
+  const [start, end] = range ? [range.offsetBytes, range.offsetBytes + range.lengthBytes] : []
+  const headers = end === undefined ? {} : { range: `bytes=${start}-${end - 1}` }
+  const request = { method: 'GET', url, headers, timeoutMs: TRANSFER_TIMEOUT_MS }
   const { body, status } = await send(target, request, signal)
-  return status === 404 ? undefined : body
+  if (status === 404) return undefined
+  if (status === BEYOND_THE_END) return Buffer.alloc(0)
+
+  // A server may ignore the range.
+  return status === 206 ? body : body.subarray(start, end)
 }
 
 /** Creates or replaces the object at a URL. */
@@ -121,25 +155,31 @@ async function send(
   request: S3Request,
   signal: AbortSignal | undefined,
 ): Promise<S3Response> {
+  const region = target.region || regions.get(target.location) || 'us-east-1'
   const signer = new AwsV4Signer({
     ...requireCredentials(target),
     method: request.method,
     url: request.url,
     headers: request.headers ?? {},
-    region: target.region || 'us-east-1',
+    region,
     service: 's3',
+    cache: signingKeys,
   })
 
   const headers = Object.fromEntries((await signer.sign()).headers)
   const { body, status } = await exchange({ ...request, headers }, signal)
-  if (status < 300 || status === 404) return { body, status }
+  if (status < 300 || status === 404 || status === BEYOND_THE_END) return { body, status }
 
   const root = parseBody(body)
   const expected = field(root, 'Region')
-  if (expected && !target.region) return send({ ...target, region: expected }, request, signal)
+  if (expected && !target.region) {
+    regions.set(target.location, expected)
+    return send({ ...target, region: expected }, request, signal)
+  }
 
   const problem = `the S3 server responded with ${status} ${field(root, 'Code')}`
-  if (status >= 500 && status !== 507) throw new BackupError('Unreachable', problem)
+  const isPassing = (status >= 500 && status !== 507) || status === TOO_MANY_REQUESTS
+  if (isPassing) throw new BackupError('Unreachable', problem)
 
   const details = [field(root, 'Message') || 'check the URL and region of the backup target']
   throw explainFailure(new KeelsonError('UNKNOWN', problem, { details }), target.location)
@@ -153,21 +193,25 @@ async function exchange(
   const options = {
     method,
     headers,
-    agent: false,
+    agent: pools?.http ?? false,
     signal: signal ? AbortSignal.any([signal, timeout]) : timeout,
   }
 
   try {
     const response = await new Promise<IncomingMessage>((resolve, reject) => {
-      // Trust the same CAs as restic, not those built into Node.js.
       const request = url.startsWith('https:')
-        ? httpsRequest(url, { ...options, ca: getCACertificates('system') }, resolve)
+        ? httpsRequest(
+            url,
+            { ...options, ...(pools ? { agent: pools.https } : trustedCas()) },
+            resolve,
+          )
         : httpRequest(url, options, resolve)
 
+      request.setTimeout(TIMEOUT_MS, () => request.destroy(SILENT))
       request.on('error', reject).end(body)
     })
 
-    return { status: response.statusCode ?? 500, body: await buffer(response) }
+    return { status: response.statusCode ?? 500, body: Buffer.concat(await response.toArray()) }
   } catch (error) {
     signal?.throwIfAborted()
     const cause = timeout.aborted ? 'timeout' : (error as NodeJS.ErrnoException).code

@@ -38,12 +38,11 @@ export async function openHarnesses(
 
   const address = server.address()
   const port = typeof address === 'object' ? address?.port : undefined
-  const program = '/opt/keelson/lib/serve-storage.js'
+  const agent = 'BACKUP_AGENT=/opt/keelson/keelson-agent'
+  const command = `${agent} setsid node /opt/keelson/lib/serve-storage.js`
   const connected = once(server, 'connection')
   const output = '>/run/serve.log 2>&1 </dev/null'
-  await host.ok(
-    `modprobe -a loop ${modules.join(' ')}; setsid node ${program} ${OUTSIDE} ${port} ${output} &`,
-  )
+  await host.ok(`modprobe -a loop ${modules.join(' ')}; ${command} ${OUTSIDE} ${port} ${output} &`)
 
   const [socket] = (await connected) as [Socket]
   server.close()

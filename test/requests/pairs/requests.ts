@@ -84,6 +84,7 @@ export const OPERATION_REQUESTS: Readonly<Record<OperationKind, DrawRequest>> = 
     { name: newName(), ...(chance(0.5) ? { volume } : { virtualMachine: vm }) },
   ],
   BackupVerify: (_, subject) => ['VerifyBackup', { name: backupOf(subject) }],
+  BackupBrowse: (_, subject) => ['BrowseBackup', { name: backupOf(subject) }],
   BackupRestore: ({ chance, newName, pick }, subject) => [
     'RestoreBackup',
     {

@@ -28,6 +28,7 @@ export interface Run extends Pick<Draw, 'chance' | 'pick'> {
 const WITHOUT_DRY_RUN = [
   'ExportVolume',
   'VerifyBackup',
+  'BrowseBackup',
   'RecordImportProgress',
   'CreateVolume',
   'CreateVirtualMachine',

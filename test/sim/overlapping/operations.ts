@@ -92,6 +92,8 @@ export const OPERATIONS: Readonly<Record<OperationKind, Action>> = {
   BackupCreate: backUp,
   BackupVerify: async (run, subject) =>
     run.admin.send('VerifyBackup', { name: await backUp(run, subject) }),
+  BackupBrowse: async (run, subject) =>
+    run.admin.send('BrowseBackup', { name: await backUp(run, subject) }),
   async BackupRestore(run, subject) {
     const [backup, name] = [await backUp(run, subject), run.newName('restored')]
     const defaults = { disk: '', storageClass: '', pool: '', replicas: 0, start: false, labels }

@@ -18,8 +18,12 @@ export interface JobContext {
     signal: AbortSignal,
   ) => Promise<RelayedFileMessage | undefined>
   readonly storage: NodeStorage
+  /** The program and arguments that start this agent's executable. */
+  readonly agentCommand: readonly string[]
   readonly temporaryDirectory: string
   readonly log: Environment['log']
+  /** Reports that a Browse job answers requests. */
+  readonly onOpen: () => void
   readonly onProgress: (activity: string, doneBytes: number, totalBytes: number) => void
 }
 

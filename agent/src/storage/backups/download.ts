@@ -29,7 +29,7 @@ export class LayerError extends BackupError {
 }
 
 /** The length of all layers of the disks. */
-export function downloadBytes(disks: readonly ManifestDisk[]): number {
+function downloadBytes(disks: readonly ManifestDisk[]): number {
   return disks.flatMap(({ layers }) => layers).reduce((sum, layer) => sum + layer.lengthBytes, 0)
 }
 
@@ -37,7 +37,7 @@ export function downloadBytes(disks: readonly ManifestDisk[]): number {
  * Streams one layer (a qcow2 image) of a backed-up disk from restic. Throws a LayerError if restic
  * finds damage (Corrupt) or, after the last chunk, if the manifest has another checksum (Invalid).
  */
-export async function* downloadLayer(
+async function* downloadLayer(
   repository: Repository,
   disk: ManifestDisk,
   index: number,

@@ -3,7 +3,12 @@ import { mkdir } from 'node:fs/promises'
 import { assert, KeelsonError } from '@keelson/shared/errors'
 import { findTool } from '@keelson/shared/exec'
 import type { DesiredItem } from '@keelson/shared/model'
-import { decodeItem, type ItemSpec, STATE_RELAY_CAPABILITY } from '@keelson/shared/node-items'
+import {
+  BROWSE_CAPABILITY,
+  decodeItem,
+  type ItemSpec,
+  STATE_RELAY_CAPABILITY,
+} from '@keelson/shared/node-items'
 import { BackupError } from '@keelson/shared/restic'
 import type { Timer } from '@keelson/shared/runtime'
 import {
@@ -12,11 +17,19 @@ import {
   describeError,
   type NodeDriverDeps,
 } from '../../reconcile/index.ts'
+import { removeBrowseSockets } from './browse/index.ts'
 import { type JobContext, JobError } from './context.ts'
 import { type JobReport, openResultStore } from './results.ts'
 import { runTask } from './tasks.ts'
 
 type JobSpec = ItemSpec<'backupJob'>
+
+/** What the driver needs of its node. */
+export interface BackupDriverDeps extends Pick<NodeDriverDeps, 'pollStateFiles'> {
+  /** Holds the results of jobs, and temporary files. */
+  readonly directory: string
+  readonly agentCommand: JobContext['agentCommand']
+}
 
 interface RunningJob {
   readonly spec: JobSpec
@@ -29,40 +42,36 @@ const DEFAULT_MAX_JOBS = 2
 const PROGRESS_MS = 2_000
 const QUEUE_POLL_MS = 1_000
 /** Only these tasks count toward the limit, so that the short ones do not wait for hours. */
-const BULK_TASKS: ReadonlySet<JobSpec['task']['type']> = new Set([
-  'Upload',
-  'Restore',
-  'Verify',
-  'Delete',
-])
+const BULK_TASKS: ReadonlySet<JobSpec['task']['type']> = new Set(['Upload', 'Verify', 'Delete'])
 
 /**
  * Whether a job must wait for the running jobs on its backup target: their number has reached the
- * limit for long-running (bulk) jobs, or one of them cannot share a repository with this job.
+ * limit, or one of them cannot share a repository with this job. Someone waits for a restore, so
+ * restores have slots of their own, and no bulk job starts beside one.
  */
 function mustWaitForOtherJobs(
   { target, task }: JobSpec,
   runningJobs: Iterable<RunningJob>,
 ): boolean {
-  const sameTargetJobs = [...runningJobs]
-    .map(({ spec }) => spec)
-    .filter((spec) => spec.target.location === target.location)
+  const others = [...runningJobs]
+    .filter(({ spec }) => spec.target.location === target.location)
+    .map(({ spec }) => spec.task)
+  if (others.some((other) => conflicts(other, task))) return true
 
-  const bulkJobs = sameTargetJobs.filter((spec) => BULK_TASKS.has(spec.task.type))
-  const isAtJobLimit =
-    BULK_TASKS.has(task.type) && bulkJobs.length >= (target.maxJobs || DEFAULT_MAX_JOBS)
+  const limit = target.maxJobs || DEFAULT_MAX_JOBS
+  const restoreCount = others.filter(({ type }) => type === 'Restore').length
+  if (task.type === 'Restore') return restoreCount >= limit
 
-  return isAtJobLimit || sameTargetJobs.some((spec) => conflicts(spec.task, task))
+  const bulkCount = others.filter(({ type }) => BULK_TASKS.has(type)).length
+  return BULK_TASKS.has(task.type) && (restoreCount > 0 || bulkCount >= limit)
 }
 
 /**
  * Creates the driver that queues, runs and cancels this node's backup jobs. Results are stored on
- * disk, so a finished job does not run again after an agent restart. `directory` holds them and
- * restic's temporary files.
+ * disk, so a finished job does not run again after an agent restart.
  */
 export function createBackupDriver(
-  directory: string,
-  pollStateFiles: NodeDriverDeps['pollStateFiles'],
+  { agentCommand, directory, pollStateFiles }: BackupDriverDeps,
   context: DriverContext,
 ): BatchDriver<'backupJob'> {
   const { clock, cluster, log, storage, wake } = context
@@ -70,6 +79,8 @@ export function createBackupDriver(
   const reports = new Map<string, JobReport>()
   const running = new Map<string, RunningJob>()
   let hasRestic = false
+  let hasGuestfish = false
+  const cleanedUp = removeBrowseSockets(directory).catch(() => undefined)
 
   // The jobs of the desired state by UID; undefined until the first desired state arrives.
   let desiredJobs: ReadonlyMap<string, DesiredItem> | undefined
@@ -98,6 +109,7 @@ export function createBackupDriver(
     assert(storage, "backup jobs need the node's storage")
     let progress: JobReport['status'] = {}
     let reportedAt = 0
+    let phaseStartedAt = 0
 
     const onProgress: JobContext['onProgress'] = (message, doneBytes, totalBytes) => {
       progress = { doneBytes, totalBytes }
@@ -105,10 +117,18 @@ export function createBackupDriver(
       if (isWithinPhase && clock.now() - reportedAt < PROGRESS_MS) return
 
       reportedAt = clock.now()
-      reports.set(uid, { phase: 'Pending', message, status: progress })
+      if (!isWithinPhase) phaseStartedAt = reportedAt
+
+      const rate = Math.round((1_000 * doneBytes) / Math.max(1, reportedAt - phaseStartedAt))
+      publish(message, { ...progress, ...(isWithinPhase && { bytesPerSecond: rate }) })
+    }
+
+    function publish(message: string, status: JobReport['status']): void {
+      reports.set(uid, { phase: 'Pending', message, status })
       wake()
     }
 
+    await cleanedUp
     await mkdir(directory, { recursive: true, mode: 0o700 })
 
     const result = await runTask(spec, {
@@ -116,8 +136,10 @@ export function createBackupDriver(
       clock,
       pollFiles: (answer, call) => pollStateFiles(uid, answer, call),
       storage,
+      agentCommand,
       log,
       onProgress,
+      onOpen: () => publish('open', { isOpen: true }),
       temporaryDirectory: directory,
     })
 
@@ -135,6 +157,12 @@ export function createBackupDriver(
     const fields = { job: uid, task: spec.task.type }
     if (report.phase === 'Ready') log.info(fields, 'backup job done')
     else log.warn({ ...fields, reason: report.message }, 'backup job failed')
+  }
+
+  function isWaitingRestore({ spec, uid }: DesiredItem): boolean {
+    // A job that has been told to wait has a valid spec.
+    const isWaiting = reports.get(uid)?.phase === 'Pending'
+    return isWaiting && decodeItem('backupJob', 'spec', spec).task.type === 'Restore'
   }
 
   /** Starts a job unless it has ended or must wait, and returns its report. */
@@ -167,7 +195,10 @@ export function createBackupDriver(
     mode: 'Batch',
     name: 'backups',
     kinds: ['backupJob'],
-    capabilities: () => (hasRestic ? ['backupJob', STATE_RELAY_CAPABILITY] : []),
+    capabilities: () =>
+      hasRestic
+        ? ['backupJob', STATE_RELAY_CAPABILITY, ...(hasGuestfish ? [BROWSE_CAPABILITY] : [])]
+        : [],
     accept(items) {
       const present = items.filter(({ intent }) => intent === 'Present')
       desiredJobs = new Map(present.map((item) => [item.uid, item]))
@@ -186,6 +217,9 @@ export function createBackupDriver(
       queueTimer?.cancel()
       queueTimer = undefined
       hasRestic ||= (await findTool('restic')) !== undefined
+
+      // Its sandbox takes root.
+      hasGuestfish ||= process.getuid?.() === 0 && (await findTool('guestfish')) !== undefined
       if (!desiredJobs) return
 
       for (const uid of reports.keys()) {
@@ -194,8 +228,14 @@ export function createBackupDriver(
 
       await results.retain([...desiredJobs.keys()])
 
-      for (const [uid, item] of desiredJobs) {
-        if (!running.has(uid)) reports.set(uid, await startIfReady(item).catch(failureReport))
+      // Restores come first, so that no upload takes the place that has just become free.
+      const waiting = [...desiredJobs.values()].filter(({ uid }) => !running.has(uid))
+      const { first = [], later = [] } = Object.groupBy(waiting, (item) =>
+        isWaitingRestore(item) ? 'first' : 'later',
+      )
+
+      for (const item of [...first, ...later]) {
+        reports.set(item.uid, await startIfReady(item).catch(failureReport))
       }
     },
     report({ intent, uid }) {

@@ -69,7 +69,7 @@ export async function discard(repository: Repository, id: string, error: unknown
  * qcow2 image in a disk's chain of full and incremental backups. No layer's data is read.
  */
 export async function requireLayers(
-  repository: Repository,
+  repository: Pick<Repository, 'snapshotIds'>,
   disks: readonly ManifestDisk[],
 ): Promise<void> {
   const storedIds = await repository.snapshotIds()
@@ -91,7 +91,7 @@ export async function listSnapshots(repository: Repository): Promise<ResticSnaps
 
 /** Reads a backup's newest intact manifest. An interrupted commit can leave a truncated one. */
 export async function readManifest(
-  repository: Repository,
+  repository: Pick<Repository, 'read'>,
   snapshots: readonly ResticSnapshot[],
   backup: string,
 ): Promise<BackupManifest> {

@@ -7,6 +7,7 @@ import { type BackupLayer, type BackupManifest, MAX_LAYERS } from '@keelson/shar
 import {
   type BackupFailure,
   type BackupTask,
+  BROWSE_CAPABILITY,
   type ItemSpec,
   presentSpecs,
 } from '@keelson/shared/node-items'
@@ -31,7 +32,7 @@ export function simulateBackups(): BatchDriver<'backupJob'> {
     mode: 'Batch',
     name: 'backups',
     kinds: ['backupJob'],
-    capabilities: () => ['backupJob'],
+    capabilities: () => ['backupJob', BROWSE_CAPABILITY],
     accept(items) {
       const specs = [...presentSpecs('backupJob', items)]
       reports = new Map(specs.map(([uid, spec]) => [uid, reports.get(uid) ?? simulate(spec)]))
@@ -82,6 +83,7 @@ function simulate({ target: { location }, task }: ItemSpec<'backupJob'>): JobRep
 
       for (const backup of task.backups) target.backups.delete(backup)
       return ready({})
+    case 'Browse':
     case 'Relay':
       return failed('Other', 'a simulated node stores no files')
     case 'Restore':

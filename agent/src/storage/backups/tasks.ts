@@ -1,10 +1,11 @@
 /**
  * Dispatches a backup job to the handler for its task: check, scan, upload, commit, restore,
- * verify, delete or relay.
+ * verify, browse, delete or relay.
  */
 
 import type { ItemSpec } from '@keelson/shared/node-items'
 import { openRepository, requireTarget } from '@keelson/shared/restic'
+import { browseBackup } from './browse/index.ts'
 import { checkTarget } from './check.ts'
 import type { JobContext, JobResult } from './context.ts'
 import { verifyBackup } from './download.ts'
@@ -48,9 +49,7 @@ export async function runTask(
       await commitBackup(repository, task.manifest)
       return {}
     case 'Restore':
-      await restoreDisk(repository, task, context).catch((error) =>
-        throwWithHealth(repository, error),
-      )
+      await restoreDisk(target, task, context).catch((error) => throwWithHealth(repository, error))
 
       return {}
     case 'Verify':
@@ -58,6 +57,9 @@ export async function runTask(
         throwWithHealth(repository, error),
       )
 
+      return {}
+    case 'Browse':
+      await browseBackup(target, task, context).catch((error) => throwWithHealth(repository, error))
       return {}
     case 'Delete':
       await requireWriter(target, context)

@@ -7,6 +7,7 @@ import type { DriverModule } from '../../reconcile/index.ts'
 import { createImageDriver } from './driver.ts'
 import { simulateImages } from './simulated.ts'
 
+export { SANDBOX_ID } from './sandbox.ts'
 export { createImageDriver }
 
 /** The driver module for the item kind "image". */

@@ -56,6 +56,16 @@ export async function readQcow2(
   return map
 }
 
+/** Reads only the tables of an image. Its stored clusters follow them, in disk order. */
+export async function readQcow2Map(
+  chunks: AsyncIterable<Buffer>,
+  maxSizeBytes: number,
+): Promise<{ readonly map: ClusterMap; readonly dataOffsetBytes: number }> {
+  await using input = createByteReader(chunks)
+  const map = await readMetadata(input, maxSizeBytes)
+  return { map, dataOffsetBytes: input.position() }
+}
+
 /** Parses a qcow2 header. Throws DATA_LOSS if the image is invalid, unsupported or too large. */
 function parseHeader(
   header: Buffer,

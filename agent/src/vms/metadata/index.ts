@@ -4,7 +4,7 @@
  */
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
-import { isSea } from 'node:sea'
+import { ownCommand } from '../../processes/index.ts'
 import type { DriverModule } from '../../reconcile/index.ts'
 import { createMetadataDriver } from './driver.ts'
 
@@ -13,7 +13,7 @@ export { DISABLE_ROUTING } from './endpoints.ts'
 /** Reads the items of other drivers, and reports none. */
 export const metadataModule: DriverModule = {
   real: ({ networksDirectory, node, runner, sysroot }) => {
-    const program = isSea() ? [process.execPath] : [process.execPath, process.argv[1]!]
+    const program = ownCommand()
     const deps = {
       node,
       runner,

@@ -8,12 +8,12 @@ import { existsSync } from 'node:fs'
 import { readdir } from 'node:fs/promises'
 import { isIP, isIPv6, type Socket } from 'node:net'
 import { join } from 'node:path'
-import { isSea } from 'node:sea'
 import { KeelsonError } from '@keelson/shared/errors'
 import { type CommandRunner, connectInNamespace } from '@keelson/shared/exec'
 import type { SshTarget } from '@keelson/shared/model'
 import { createKeyedQueue } from '@keelson/shared/runtime'
 import { sshRelayPort } from '../../networks/ovn/index.ts'
+import { ownCommand } from '../../processes/index.ts'
 import { DISABLE_ROUTING } from '../metadata/index.ts'
 
 export interface SshDialerDeps {
@@ -51,7 +51,7 @@ export function sshDialerDepsOf(
     directory,
     switchSocket: join(sysroot, 'run/openvswitch/db.sock'),
     isUserspace: () => !existsSync(join(sysroot, 'sys/module/openvswitch')),
-    helper: [process.execPath, ...(isSea() ? [] : [process.argv[1]!]), 'connect'],
+    helper: [...ownCommand(), 'connect'],
   }
 }
 

@@ -2,10 +2,11 @@
  * Runs the watchdog as a transient systemd service. It has no dependency on the agent's unit, so it
  * outlives the agent, and systemd's own watchdog replaces it if it hangs.
  */
-import { isSea } from 'node:sea'
+
 import type { CommandRunner } from '@keelson/shared/exec'
 import { WATCHDOG_TICK_MS } from '@keelson/shared/node-items'
 import type { Timer } from '@keelson/shared/runtime'
+import { ownCommand } from '../../processes/index.ts'
 import type { Environment } from '../../reconcile/index.ts'
 import type { Lease } from './watchdog.ts'
 
@@ -93,7 +94,7 @@ export async function startWatchdogService(
       ]
 
       // A single executable application (SEA) needs no script path.
-      const program = isSea() ? [process.execPath] : [process.execPath, process.argv[1]!]
+      const program = ownCommand()
       await run('systemd-run', ...flags, ...program, 'watchdog', leasePath)
     }
   } catch (err) {

@@ -49,7 +49,8 @@ export const apiVerb = defineVerb({
     }
 
     const { field, typeName } = requestTypeOf(method.path)
-    if (dryRun && !field.dryRun) throw usageError(`${args.method} has no dry run`)
+    const onlyReads = /^(Get|List)[A-Z]/.test(args.method)
+    if (dryRun && !field.dryRun && !onlyReads) throw usageError(`${args.method} has no dry run`)
 
     const path = file === '-' ? '/dev/stdin' : resolve(session.terminal.directory, file ?? '')
     const fields = file === undefined ? {} : await readDocument(path, file)

@@ -2,6 +2,7 @@
 import { defineNoun } from '../../noun/index.ts'
 import { text } from '../../verb/index.ts'
 import { create } from './create.ts'
+import { file } from './files.ts'
 import { backupKind } from './kind.ts'
 import { restore } from './restore.ts'
 import { status } from './status.ts'
@@ -26,5 +27,5 @@ export const backup = defineNoun(
     },
     wait: waitForBackup,
   },
-  [create, restore, verify, update, status],
+  [create, restore, file, verify, update, status],
 )

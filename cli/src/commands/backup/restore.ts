@@ -26,6 +26,7 @@ import {
 import { waitUntilReady } from '../app/index.ts'
 import { waitForOperation } from '../operation/index.ts'
 import { copyFlags } from '../volume/index.ts'
+import { attachVolume } from './attach.ts'
 import { backupsOfMissing } from './missing.ts'
 import { restoreInPlace } from './restore-in-place.ts'
 
@@ -46,6 +47,7 @@ export const restore = defineVerb({
   flags: {
     name: text('name', "name of the new volume, VM or app (default: the source's name)"),
     disk: text('name', 'restore only this disk of a VM, or the disk data of an app, to a volume'),
+    attach: text('vm', 'add the restored disk or volume to this VM', { complete: 'vm' }),
     inPlace: toggle("overwrite the disks of the backup's VM, after taking a snapshot"),
     restart: toggle('with --in-place, shut a running VM down first and start it afterward'),
     ...safeRetryFlags,
@@ -68,6 +70,7 @@ export const restore = defineVerb({
     'backup restore web-monday --start',
     'backup restore web-monday --in-place --restart --dry-run',
     'backup restore web-monday --disk root --name old-root',
+    'backup restore web-monday --disk root --name web-old --attach web',
     'backup restore --all --tenant shop --dry-run',
   ],
   async run({ args: { name }, flags, session }) {
@@ -79,6 +82,10 @@ export const restore = defineVerb({
 
     if (!flags.all && (flags.includeDeleted || flags.prefer)) {
       throw usageError('--include-deleted and --prefer need --all')
+    }
+
+    if (flags.attach && (flags.all || flags.inPlace || !flags.wait)) {
+      throw usageError('--attach excludes --all, --in-place and --no-wait')
     }
 
     if (flags.inPlace) {
@@ -120,6 +127,7 @@ export const restore = defineVerb({
       start: flags.start,
       labels: { ...flags.label },
       dryRun: flags.dryRun,
+      ...(flags.attach && { forVirtualMachine: inTenant(flags.tenant, flags.attach) }),
     }
 
     await runForEachResource(session, names, (backup) =>
@@ -159,8 +167,11 @@ async function begin(
     }
 
     if (!begun.virtualMachine) {
+      const { forVirtualMachine: vm } = request
+      if (vm) await attachVolume(session, vm, name)
+
       const { volume } = await client.call(VolumeServiceService.getVolume, { name })
-      return view('restored', { ...begun, volume })
+      return view(vm ? `is a disk of vm/${vm}, restored` : 'restored', { ...begun, volume })
     }
 
     const { virtualMachine } = await client.call(VirtualMachineServiceService.getVirtualMachine, {

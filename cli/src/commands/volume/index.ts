@@ -44,3 +44,5 @@ export const volume = defineNoun('manage block volumes and their replicas', volu
   resolve,
   protectionVerbs('volume', 'data', VolumeServiceService.protectVolume),
 ])
+
+export { downloadView } from './export.ts'

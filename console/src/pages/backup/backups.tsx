@@ -6,6 +6,7 @@ import { type Column, Facts, Section, Table } from '../../components/index.ts'
 import { ago, bytes, formatDateTime } from '../../format.ts'
 import { resourcePage, TENANT_PROPERTY } from '../resource-list/index.ts'
 import { BACKUP_ACTIONS, CREATE_BACKUP } from './backup-actions.ts'
+import { BrowseButton } from './files.tsx'
 import { agoOrNever, backupSize, backupState } from './state.ts'
 
 const DISKS: readonly Column<BackupDisk>[] = [
@@ -20,7 +21,8 @@ function sourceOf({ spec }: Backup): string {
   return spec.volume ? `volume/${spec.volume}` : `vm/${spec.virtualMachine}`
 }
 
-function Contents({ of: { meta, status } }: { readonly of: Backup }): JSX.Element {
+function Contents({ of: backup }: { readonly of: Backup }): JSX.Element {
+  const { meta, status } = backup
   return (
     <>
       <Facts
@@ -30,7 +32,11 @@ function Contents({ of: { meta, status } }: { readonly of: Backup }): JSX.Elemen
           ['Former tenant', status.formerTenant ?? 'none'],
         ]}
       />
-      <Section title="Contents" note={`as of ${formatDateTime(meta.createdAt)} UTC`}>
+      <Section
+        title="Contents"
+        note={`as of ${formatDateTime(meta.createdAt)} UTC`}
+        aside={<BrowseButton of={backup} />}
+      >
         {status.message && <p class="note">{status.message}</p>}
         {status.disks.length > 0 ? (
           <Table caption="Disks" columns={DISKS} rows={status.disks} />

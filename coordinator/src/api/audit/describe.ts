@@ -85,10 +85,16 @@ const SWITCHES: ReadonlySet<string> = new Set([
   'witness',
 ])
 
+/** Which of a backup's files someone has seen is the point of these entries. */
+function isGuestPath(method: string, key: string): boolean {
+  return /\/(BrowseBackup|DownloadBackupFile)$/.test(method) && ['filesystem', 'path'].includes(key)
+}
+
 function valueText(path: string, key: string, value: unknown): string {
   if (value === false && SWITCHES.has(key)) return 'false'
   if (value === 0 && key === 'graceSeconds') return '0'
   if (!value || typeof value === 'object') return ''
+  if (typeof value === 'string' && isGuestPath(path, key)) return JSON.stringify(value)
   if (typeof value === 'string') return NAME_FIELDS.has(key) ? safeName(value) : ''
   if (typeof value !== 'number' || !path.startsWith('/keelson.v1.')) return String(value)
 

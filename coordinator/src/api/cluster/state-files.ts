@@ -1,9 +1,9 @@
-/** The method with which a node fetches and answers the file requests of a state backup. */
+/** The method with which a node fetches and answers the file requests of a backup job. */
 import type { AgentServiceService } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
 import { stateFileRelay } from '../../controllers/index.ts'
-import { stateRelayJob } from '../../kinds/index.ts'
+import { type BackupJob, jobsOn } from '../../kinds/index.ts'
 import { requireAgentCaller } from '../authorization.ts'
 import type { CurrentTerm } from '../term.ts'
 
@@ -15,9 +15,10 @@ export function stateFileHandlers(
     async pollStateFiles({ answer, jobUid }, context) {
       const node = requireAgentCaller(context)
       const { clock, pipeline } = current()
-      const job = stateRelayJob(pipeline.state)
-      if (job?.node !== node || job.uid !== jobUid) {
-        throw new KeelsonError('NOT_FOUND', `node ${node} does not write a state backup`)
+      const isRelayed = ({ phase, spec: { task }, uid }: BackupJob): boolean =>
+        uid === jobUid && phase === 'Pending' && (task.type === 'Relay' || task.type === 'Browse')
+      if (!jobsOn(pipeline.state, node).some(isRelayed)) {
+        throw new KeelsonError('NOT_FOUND', `node ${node} has no such job`)
       }
 
       const relay = stateFileRelay(pipeline, clock)

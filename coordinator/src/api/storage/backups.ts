@@ -5,6 +5,7 @@ import { backups, backupTargets, virtualMachines, volumes } from '../../kinds/in
 import { authorizeMutation } from '../mutation.ts'
 import { presentCommitted, resourceHandlers } from '../resource.ts'
 import type { CurrentTerm } from '../term.ts'
+import { backupFileHandlers } from './backup-files.ts'
 
 /** BackupTargetService. */
 export function backupTargetHandlers(
@@ -31,6 +32,7 @@ export function backupTargetHandlers(
 export function backupHandlers(current: CurrentTerm): ServiceHandlers<typeof BackupServiceService> {
   return {
     ...resourceHandlers(current, backups),
+    ...backupFileHandlers(current),
 
     async createBackup(request, context) {
       const { submit, term } = authorizeMutation(current, context)

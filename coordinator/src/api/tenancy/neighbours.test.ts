@@ -362,6 +362,8 @@ const QUESTIONS: Readonly<Record<string, About>> = {
   ListBackups: ({ tenant }) => [...page(NONEXISTENT), { tenant }],
   GetBackup: one,
   VerifyBackup: one,
+  BrowseBackup: one,
+  DownloadBackupFile: one,
   DeleteBackup: one,
   RestoreBackup: ({ volume }) => [{ backup: volume, name: 'new', dryRun }],
   CreateSchedule: ({ tenant }) => [

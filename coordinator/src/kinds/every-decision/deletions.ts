@@ -45,6 +45,7 @@ const REMOVALS: Readonly<Record<OperationKind, RemovalsOf>> = {
   BackupCreate: nothing,
   BackupRestore: nothing,
   BackupVerify: nothing,
+  BackupBrowse: nothing,
   DiskWipe: nothing,
   NodeDrain: byPlan,
   PoolDrain: byPlan,

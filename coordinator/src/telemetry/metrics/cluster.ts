@@ -329,6 +329,8 @@ function storageMetrics(state: StateView): readonly Metric[] {
     gauge('snapshots', 'Snapshots by phase.', byPhase(state.snapshots)),
     gauge('vm_snapshots', 'VM snapshots by phase.', byPhase(state.table('vmSnapshot'))),
     gauge('virtual_machines', 'VMs by phase.', byPhase(state.virtualMachines)),
+    gauge('vm_start_turns', 'VMs with a start order by stage.', startTurns(state)),
+    gauge('open_backups', 'Backups that a node has open for single files.', openBackups(state)),
   ]
 }
 
@@ -370,4 +372,19 @@ function controllerMetrics({ controllers }: Term): readonly Metric[] {
       each(({ lastError }) => Number(lastError !== '')),
     ),
   ]
+}
+
+const START_STAGES = ['Queued', 'Starting', 'Settling', 'Up', 'TimedOut'] as const
+
+function startTurns(state: StateView): Metric['samples'] {
+  const vms = [...state.table('virtualMachine').values()]
+  const stages = vms.flatMap(({ startTurn }) => startTurn?.stage ?? [])
+  return START_STAGES.map((stage) => ({
+    labels: { stage },
+    value: stages.filter((one) => one === stage).length,
+  }))
+}
+
+function openBackups(state: StateView): Metric['samples'] {
+  return [{ value: state.runningOperations().filter(({ kind }) => kind === 'BackupBrowse').length }]
 }

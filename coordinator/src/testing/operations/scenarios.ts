@@ -33,7 +33,7 @@ export interface Scenario {
 
 const CAPABILITIES =
   'file,drbd,kvm,image,machine,machine-watchdog,machine-move,' +
-  'backupJob,volumeCopy,volumeExport,volumeImport'
+  'backupJob,backupBrowse,volumeCopy,volumeExport,volumeImport'
 
 const SNAPSHOT = 'snapshot create s --volume v'
 const ATTACH = 'volume attach v --node a'
@@ -251,6 +251,12 @@ export const SCENARIOS: Readonly<Record<OperationKind, readonly [Scenario, ...Sc
     {
       prepare: [createTarget, createBackup],
       start: [({ run }) => run('VerifyBackup', 'b', { name: 'b' })],
+    },
+  ],
+  BackupBrowse: [
+    {
+      prepare: [createTarget, createBackup],
+      start: [({ run }) => run('BrowseBackup', 'b', { name: 'b' })],
     },
   ],
   BackupRestore: [{ prepare: [createTarget, createBackup], start: [restoreBackup] }],

@@ -6,6 +6,8 @@ import { objectMetaCodec } from './common.ts'
 
 export const backupPhaseCodec = to.oneOf<pb.BackupPhase, model.BackupPhase>({ 1: 'Pending', 2: 'Running', 3: 'Ready', 4: 'Failed', 5: 'Deleting' })
 
+export const backupFileTypeCodec = to.oneOf<pb.BackupFileType, model.BackupFileType>({ 1: 'File', 2: 'Directory', 3: 'Link', 4: 'Other' })
+
 export const backupSpecCodec = to.record<pb.BackupSpec, model.BackupSpec>({
   target: to.text,
   volume: to.text,
@@ -43,4 +45,23 @@ export const backupCodec = to.record<pb.Backup, model.Backup>({
   meta: to.required(objectMetaCodec),
   spec: to.required(backupSpecCodec),
   status: to.required(backupStatusCodec),
+})
+
+export const backupFilesystemCodec = to.record<pb.BackupFilesystem, model.BackupFilesystem>({
+  name: to.text,
+  disk: to.text,
+  type: to.text,
+  mountPoint: to.text,
+  isReadable: to.bool,
+})
+
+export const backupFileCodec = to.record<pb.BackupFile, model.BackupFile>({
+  name: to.text,
+  type: backupFileTypeCodec,
+  sizeBytes: to.int64,
+  modifiedAt: to.time,
+  mode: to.number,
+  ownerUid: to.number,
+  ownerGid: to.number,
+  linkTarget: to.text,
 })

@@ -4,6 +4,9 @@ import { type ObjectMeta } from './common.ts'
 /** Lifecycle phase of a backup. */
 export type BackupPhase = 'Pending' | 'Running' | 'Ready' | 'Failed' | 'Deleting'
 
+/** The type of a directory entry. */
+export type BackupFileType = 'File' | 'Directory' | 'Link' | 'Other'
+
 /** Desired state of a backup. Immutable. */
 export interface BackupSpec {
   /** Backup target. May be empty in a request if only one target is writable. */
@@ -54,7 +57,7 @@ export interface BackupStatus {
   readonly completedAt?: number
   /** When a verification last succeeded. */
   readonly verifiedAt?: number
-  /** When a restore last succeeded. A restore compares the checksums of all data. */
+  /** When a restore last succeeded. A restore verifies all data that it writes. */
   readonly restoredAt?: number
   /**
    * The target lacks data of the backup, or has corrupt data. A scan clears it when missing data is
@@ -87,4 +90,38 @@ export interface Backup {
   readonly spec: BackupSpec
   /** Observed state. */
   readonly status: BackupStatus
+}
+
+/** A file system on the disks of a backup. */
+export interface BackupFilesystem {
+  /** Such as "root:1" for a disk's first partition, or "vg/data" for a logical volume. */
+  readonly name: string
+  /** The disk that has it; empty for LVM and RAID. */
+  readonly disk: string
+  /** Such as "ext4" or "LUKS". */
+  readonly type: string
+  /** Where the guest's own tree has it; empty if it does not. */
+  readonly mountPoint: string
+  /** False for encrypted and unsupported types. */
+  readonly isReadable: boolean
+}
+
+/** An entry of a directory. The guest has chosen all of its values. */
+export interface BackupFile {
+  /** `\xNN` stands for each byte of a control character, a backslash or invalid UTF-8. */
+  readonly name: string
+  /** What it is. */
+  readonly type: BackupFileType
+  /** Length of a file. */
+  readonly sizeBytes: number
+  /** When its content last changed. */
+  readonly modifiedAt: number
+  /** Unix permission bits. */
+  readonly mode: number
+  /** Numeric user of the guest. */
+  readonly ownerUid: number
+  /** Numeric group of the guest. */
+  readonly ownerGid: number
+  /** What a link points to, escaped like the name. */
+  readonly linkTarget: string
 }

@@ -2,7 +2,7 @@
 import { type ObjectMeta } from './common.ts'
 
 /** What an operation does. */
-export type OperationKind = 'SnapshotCreate' | 'SnapshotRestore' | 'VolumeResize' | 'VolumeMove' | 'Rebalance' | 'ReplicaAdd' | 'VolumeVerify' | 'VolumeRollback' | 'VolumeClone' | 'NodeDrain' | 'PoolDrain' | 'VirtualMachineMove' | 'VolumeMigration' | 'BackupCreate' | 'BackupVerify' | 'BackupRestore' | 'VirtualMachineRollback' | 'VirtualMachineClone' | 'VirtualMachineReinstall' | 'VirtualMachineRescue' | 'VolumeExport' | 'DiskWipe' | 'TenantDelete' | 'VirtualMachineImport'
+export type OperationKind = 'SnapshotCreate' | 'SnapshotRestore' | 'VolumeResize' | 'VolumeMove' | 'Rebalance' | 'ReplicaAdd' | 'VolumeVerify' | 'VolumeRollback' | 'VolumeClone' | 'NodeDrain' | 'PoolDrain' | 'VirtualMachineMove' | 'VolumeMigration' | 'BackupCreate' | 'BackupVerify' | 'BackupRestore' | 'BackupBrowse' | 'VirtualMachineRollback' | 'VirtualMachineClone' | 'VirtualMachineReinstall' | 'VirtualMachineRescue' | 'VolumeExport' | 'DiskWipe' | 'TenantDelete' | 'VirtualMachineImport'
 
 /** Lifecycle phase of an operation. */
 export type OperationPhase = 'Running' | 'Succeeded' | 'Failed' | 'Cancelled'

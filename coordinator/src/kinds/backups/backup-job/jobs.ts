@@ -51,6 +51,7 @@ export function chooseNode(
   target: string,
   preferred = '',
   capability = 'backupJob',
+  hasRoom: (node: string) => boolean = () => true,
 ): string | undefined {
   function doubt(node: string): number {
     const access = accessOf(state, target, node)
@@ -64,6 +65,7 @@ export function chooseNode(
       (one) =>
         isOnline(state, one) && state.nodes.get(one)!.status.capabilities.includes(capability),
     )
+    .filter(hasRoom)
 
   const load = (node: string): number => (node === preferred ? -1 : jobCount(state, node))
   return usable.sort((a, b) => doubt(a) - doubt(b) || load(a) - load(b))[0]
@@ -167,11 +169,23 @@ export function progressOf(state: StateView, verb: string, jobs: readonly Backup
   const total = jobs.reduce((sum, { status }) => sum + (status.totalBytes ?? 0), 0)
   const pending = jobs.filter(({ phase }) => phase === 'Pending')
   const offline = pending.find(({ node }) => !isOnline(state, node))
-  const amount = total > 0 && `${verb} ${formatSize(done)} of ${formatSize(total)}`
+  const rate = pending.reduce((sum, { status }) => sum + (status.bytesPerSecond ?? 0), 0)
+  const left = rate > 0 ? ` at ${formatSize(rate)}/s, ${timeLeft((total - done) / rate)} left` : ''
+
+  // A restore ends by erasing what its volume held besides.
+  const activity =
+    pending.length > 0 && pending.every(({ message }) => message === 'erasing') ? 'erasing' : verb
+
+  const amount = total > 0 && `${activity} ${formatSize(done)} of ${formatSize(total)}${left}`
   return {
     progressPercent: total > 0 ? Math.min(99, Math.floor((done * 100) / total)) : 0,
     message: offline
       ? `waiting for node ${offline.node}, which is offline`
       : amount || pending[0]?.message || verb,
   }
+}
+
+function timeLeft(seconds: number): string {
+  if (seconds < 120) return `${Math.ceil(seconds)} s`
+  return seconds < 7_200 ? `${Math.ceil(seconds / 60)} min` : `${(seconds / 3_600).toFixed(1)} h`
 }

@@ -130,7 +130,7 @@ export function recordJobResult(draft: Draft, job: BackupJob): void {
   const before = draft.get('dataBackupTarget', name)?.status
   if (!before || phase === 'Pending' || type === 'Check' || type === 'Scan') return
 
-  const isWrite = type !== 'Restore' && type !== 'Verify'
+  const isWrite = !['Restore', 'Verify', 'Browse'].includes(type)
   if (status.failure === 'Unreachable') {
     recordProblem(draft, job, { fault: message })
     return requestScan(draft, name, RETRY_MS)

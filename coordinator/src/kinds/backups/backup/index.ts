@@ -1,9 +1,10 @@
-/** Backups of volumes, VMs and apps: create, restore, verify, assign and delete. */
+/** Backups of volumes, VMs and apps: create, restore, verify, browse, assign and delete. */
 import type { BackupSpec } from '@keelson/shared/model'
 import type { Labels } from '../../common/command.ts'
 import { defineKind } from '../../kind.ts'
 import type { AppRestoreResult } from '../backup-job/records.ts'
 import { decidePruneBackup } from './advance.ts'
+import { decideBrowseBackup } from './browse.ts'
 import { decideCreateBackup } from './create.ts'
 import { decideDeleteBackup } from './delete.ts'
 import { decideAssignBackup } from './owner.ts'
@@ -16,6 +17,7 @@ import { decideVerifyBackup } from './verify.ts'
 
 export { activeBackups } from './advance.ts'
 export { findApp } from './app-source.ts'
+export { browseJobOf } from './browse.ts'
 export { type DueApp, dueApps } from './restore-app.ts'
 export { volumesToSweep } from './sweep.ts'
 export { backups }
@@ -39,11 +41,14 @@ declare module '../../common/command.ts' {
       readonly replicas: number
       readonly start: boolean
       readonly labels: Labels
+      readonly forVirtualMachine?: string | undefined
       /** The caller has a tenant's token, and gets nothing that only administrators can set. */
       readonly isTenant?: boolean
     }
     readonly ReportAppRestore: { readonly operation: string; readonly result: AppRestoreResult }
     readonly VerifyBackup: { readonly name: string }
+    /** `busy` names the backups from which a download is running. */
+    readonly BrowseBackup: { readonly name: string; readonly busy?: readonly string[] }
     readonly AssignBackup: { readonly name: string; readonly tenant: string }
     readonly DeleteBackup: { readonly name: string }
     readonly PruneBackup: { readonly name: string }
@@ -67,6 +72,7 @@ export const backup = defineKind({
     RestoreBackup: decideRestoreBackup,
     ReportAppRestore: decideReportAppRestore,
     VerifyBackup: decideVerifyBackup,
+    BrowseBackup: decideBrowseBackup,
     AssignBackup: decideAssignBackup,
     DeleteBackup: decideDeleteBackup,
     PruneBackup: decidePruneBackup,

@@ -18,10 +18,18 @@ export const backups = defineResource({
 
 /** A backup belongs to the owner of its source, and a restored object to that of its backup. */
 export const tenancy: Tenancy = {
-  methods: { CreateBackup: 'change', RestoreBackup: 'change', VerifyBackup: 'change' },
+  methods: {
+    CreateBackup: 'change',
+    RestoreBackup: 'change',
+    VerifyBackup: 'change',
+    BrowseBackup: 'change',
+    DownloadBackupFile: 'change',
+  },
   fields: {
     CreateBackupRequest: { volume: 'own', virtualMachine: 'own' },
-    RestoreBackupRequest: { backup: 'own' },
+    RestoreBackupRequest: { backup: 'own', forVirtualMachine: 'own' },
+    BrowseBackupRequest: { name: 'own' },
+    DownloadBackupFileRequest: { name: 'own' },
     VerifyBackupRequest: { name: 'own' },
   },
 }

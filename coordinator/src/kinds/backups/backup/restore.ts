@@ -1,23 +1,27 @@
 /** Starts a restore: creates empty volumes, with their VM. `restore-steps.ts` fills them. */
 import {
+  type AffinityRule,
   checkLabels,
   checkName,
   localName,
+  NO_RULES,
   parseAppId,
   RESTORING,
   scopeOf,
   setCondition,
   type VirtualMachine,
+  type VolumeSpec,
 } from '@keelson/shared/model'
 import { startOperation } from '../../../operations/index.ts'
 import { createDraft, type Draft, dataReplicas, type StateView } from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
 import { derivedUid, includeDecision } from '../../common/compose.ts'
 import { idFor } from '../../common/ids.ts'
-import { requireUnusedName } from '../../common/lookup.ts'
+import { findVm, requireUnusedName } from '../../common/lookup.ts'
 import { refuseInvalid, refuseVolume } from '../../common/refuse.ts'
 import { copiedLabels, endEncryptionRequirement } from '../../copies/index.ts'
 import { refuseImageCacheName } from '../../storage/image-copy/index.ts'
+import { admitVolumeSpec } from '../../storage/replica/admit.ts'
 import { withStatus } from '../../storage/replica/status.ts'
 import { putVolume } from '../../storage/replica/volume-record.ts'
 import { decideCreateVolume } from '../../storage/volume/volume.ts'
@@ -47,6 +51,10 @@ export function decideRestoreBackup(
   if (!['', tenant].includes(scopeOf(command.name))) {
     const noun = app ? 'app' : 'volume'
     refuseInvalid(`name: a restored ${saved ? 'VM' : noun} belongs to the owner of its backup`)
+  }
+
+  if (command.forVirtualMachine && (app || saved)) {
+    refuseInvalid('for_virtual_machine: only a single disk can be restored for a VM')
   }
 
   if (app) return restoreApp(context, app)
@@ -173,12 +181,37 @@ function createRestoredVolume(context: RestoreContext): RestoreDisk {
   const stamp = { ...draft.stamp, uid: derivedUid(draft.stamp.uid, name) }
   const mode = restoreMode(name, saved)
   const labels = copiedLabels(mode, saved.labels, command.labels)
-  const spec = restoredVolumeSpec(context, mode, index)
+  const spec = besideVm(context, restoredVolumeSpec(context, mode, index))
   includeDecision(draft, (state) =>
     decideCreateVolume(state, { type: 'CreateVolume', stamp, name, labels, tenant, spec }),
   )
 
   return { name: disks[index]!, volume: name }
+}
+
+/** A VM can use only a volume with a replica on its node, or on that of its other disks. */
+function besideVm({ command, draft, tenant }: RestoreContext, spec: VolumeSpec): VolumeSpec {
+  if (!command.forVirtualMachine) return spec
+
+  const { meta, status } = findVm(draft.state, command.forVirtualMachine)
+  if ((meta.tenant ?? '') !== tenant) {
+    refuseInvalid(`for_virtual_machine: VM "${meta.name}" has another owner than the backup`)
+  }
+
+  // A preference does not bind later moves.
+  const near = (target: 'VirtualMachine' | 'Volume', name: string): AffinityRule => ({
+    target,
+    names: [name],
+    labelSelector: '',
+    failureDomain: '',
+    relation: 'Together',
+    strength: 'Preferred',
+    weight: 100,
+  })
+
+  const disks = status.disks.slice(0, 1).map(({ volume }) => near('Volume', volume))
+  const affinities = [near('VirtualMachine', meta.name), ...disks]
+  return admitVolumeSpec({ ...spec, rules: { ...NO_RULES, affinities } })
 }
 
 function prepareNewVolume(draft: Draft, backup: BackupRecord, disk: RestoreDisk): RestoredVolume {

@@ -9,6 +9,7 @@ import { createDraft, type Stamp, type StateView, type Write } from '../../../st
 
 /** Whether an operation discards content that exists nowhere else afterward. */
 const DESTROYS_DATA: Readonly<Record<OperationKind, boolean | 'IfOverwriting'>> = {
+  BackupBrowse: false,
   BackupCreate: false,
   BackupRestore: 'IfOverwriting',
   BackupVerify: false,

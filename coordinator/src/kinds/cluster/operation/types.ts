@@ -1,6 +1,7 @@
 /** The registry of operation types. A new kind of operation adds one line here. */
 
 import { type OperationTypes, registerOperationTypes } from '../../../operations/index.ts'
+import { backupBrowse } from '../../backups/backup/browse.ts'
 import { backupRestore } from '../../backups/backup/restore-steps.ts'
 import { backupCreate } from '../../backups/backup/upload.ts'
 import { backupVerify } from '../../backups/backup/verify.ts'
@@ -39,6 +40,7 @@ export const OPERATION_TYPES: OperationTypes = registerOperationTypes({
   VirtualMachineMove: vmMigration,
   BackupCreate: backupCreate,
   BackupVerify: backupVerify,
+  BackupBrowse: backupBrowse,
   BackupRestore: backupRestore,
   VirtualMachineRollback: vmRollback,
   VirtualMachineClone: vmClone,

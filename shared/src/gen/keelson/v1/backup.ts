@@ -107,6 +107,74 @@ export function backupPhaseToJSON(object: BackupPhase): string {
   }
 }
 
+/** The type of a directory entry. */
+export const BackupFileType = {
+  /** BACKUP_FILE_TYPE_UNSPECIFIED - Not set. */
+  BACKUP_FILE_TYPE_UNSPECIFIED: 0,
+  /** BACKUP_FILE_TYPE_FILE - A regular file. */
+  BACKUP_FILE_TYPE_FILE: 1,
+  /** BACKUP_FILE_TYPE_DIRECTORY - A directory. */
+  BACKUP_FILE_TYPE_DIRECTORY: 2,
+  /** BACKUP_FILE_TYPE_LINK - A symbolic link. */
+  BACKUP_FILE_TYPE_LINK: 3,
+  /** BACKUP_FILE_TYPE_OTHER - A device, pipe or socket, which cannot be downloaded. */
+  BACKUP_FILE_TYPE_OTHER: 4,
+  UNRECOGNIZED: -1,
+} as const;
+
+export type BackupFileType = typeof BackupFileType[keyof typeof BackupFileType];
+
+export namespace BackupFileType {
+  export type BACKUP_FILE_TYPE_UNSPECIFIED = typeof BackupFileType.BACKUP_FILE_TYPE_UNSPECIFIED;
+  export type BACKUP_FILE_TYPE_FILE = typeof BackupFileType.BACKUP_FILE_TYPE_FILE;
+  export type BACKUP_FILE_TYPE_DIRECTORY = typeof BackupFileType.BACKUP_FILE_TYPE_DIRECTORY;
+  export type BACKUP_FILE_TYPE_LINK = typeof BackupFileType.BACKUP_FILE_TYPE_LINK;
+  export type BACKUP_FILE_TYPE_OTHER = typeof BackupFileType.BACKUP_FILE_TYPE_OTHER;
+  export type UNRECOGNIZED = typeof BackupFileType.UNRECOGNIZED;
+}
+
+export function backupFileTypeFromJSON(object: any): BackupFileType {
+  switch (object) {
+    case 0:
+    case "BACKUP_FILE_TYPE_UNSPECIFIED":
+      return BackupFileType.BACKUP_FILE_TYPE_UNSPECIFIED;
+    case 1:
+    case "BACKUP_FILE_TYPE_FILE":
+      return BackupFileType.BACKUP_FILE_TYPE_FILE;
+    case 2:
+    case "BACKUP_FILE_TYPE_DIRECTORY":
+      return BackupFileType.BACKUP_FILE_TYPE_DIRECTORY;
+    case 3:
+    case "BACKUP_FILE_TYPE_LINK":
+      return BackupFileType.BACKUP_FILE_TYPE_LINK;
+    case 4:
+    case "BACKUP_FILE_TYPE_OTHER":
+      return BackupFileType.BACKUP_FILE_TYPE_OTHER;
+    case -1:
+    case "UNRECOGNIZED":
+    default:
+      return BackupFileType.UNRECOGNIZED;
+  }
+}
+
+export function backupFileTypeToJSON(object: BackupFileType): string {
+  switch (object) {
+    case BackupFileType.BACKUP_FILE_TYPE_UNSPECIFIED:
+      return "BACKUP_FILE_TYPE_UNSPECIFIED";
+    case BackupFileType.BACKUP_FILE_TYPE_FILE:
+      return "BACKUP_FILE_TYPE_FILE";
+    case BackupFileType.BACKUP_FILE_TYPE_DIRECTORY:
+      return "BACKUP_FILE_TYPE_DIRECTORY";
+    case BackupFileType.BACKUP_FILE_TYPE_LINK:
+      return "BACKUP_FILE_TYPE_LINK";
+    case BackupFileType.BACKUP_FILE_TYPE_OTHER:
+      return "BACKUP_FILE_TYPE_OTHER";
+    case BackupFileType.UNRECOGNIZED:
+    default:
+      return "UNRECOGNIZED";
+  }
+}
+
 /** A point-in-time copy of a volume, VM or managed app in a backup target. It outlives its source. */
 export interface Backup {
   /** Resource metadata. The tenant is that of the source. */
@@ -156,7 +224,7 @@ export interface BackupStatus {
   verifiedAt?:
     | Date
     | undefined;
-  /** When a restore last succeeded. A restore compares the checksums of all data. */
+  /** When a restore last succeeded. A restore verifies all data that it writes. */
   restoredAt?:
     | Date
     | undefined;
@@ -270,7 +338,11 @@ export interface RestoreBackupRequest {
   /** Validate the request without changing anything. */
   dryRun: boolean;
   /** FAILED_PRECONDITION unless the backup has this meta.uid. */
-  expectedUid?: string | undefined;
+  expectedUid?:
+    | string
+    | undefined;
+  /** Place a restored volume where this VM can use it. The VM is not changed. */
+  forVirtualMachine?: string | undefined;
 }
 
 export interface RestoreBackupRequest_LabelsEntry {
@@ -419,6 +491,102 @@ export interface DeleteBackupRequest {
 export interface DeleteBackupResponse {
   /** The backup, while its deletion is in progress. */
   backup: Backup | undefined;
+}
+
+/** A directory to list. */
+export interface BrowseBackupRequest {
+  /** Name of the backup. */
+  name: string;
+  /** FAILED_PRECONDITION unless the backup has this meta.uid. */
+  expectedUid?:
+    | string
+    | undefined;
+  /** Name of a file system; empty for the guest's own tree, or for the only file system. */
+  filesystem: string;
+  /** Path from the root, escaped like BackupFile.name. Links are followed. */
+  path: string;
+  /** next_page_token of the previous page; empty for the first page. */
+  pageToken: string;
+}
+
+/** Up to 200 entries of a directory. */
+export interface BrowseBackupResponse {
+  /** Keeps the backup open until it has been idle for ten minutes. Cancel it to close the backup. */
+  operation: string;
+  /** Without this, the other fields are empty. Ask again once the operation's message is "open". */
+  isOpen: boolean;
+  /** All file systems of the backup. */
+  filesystems: BackupFilesystem[];
+  /** In order of name. A path that is no directory gives its own entry. */
+  files: BackupFile[];
+  /** Empty on the last page. */
+  nextPageToken: string;
+  /** The request names no file system, and the backup has several but not one operating system. */
+  needsFilesystem: boolean;
+  /** The path leads to a directory. */
+  isDirectory: boolean;
+}
+
+/** A file system on the disks of a backup. */
+export interface BackupFilesystem {
+  /** Such as "root:1" for a disk's first partition, or "vg/data" for a logical volume. */
+  name: string;
+  /** The disk that has it; empty for LVM and RAID. */
+  disk: string;
+  /** Such as "ext4" or "LUKS". */
+  type: string;
+  /** Where the guest's own tree has it; empty if it does not. */
+  mountPoint: string;
+  /** False for encrypted and unsupported types. */
+  isReadable: boolean;
+}
+
+/** An entry of a directory. The guest has chosen all of its values. */
+export interface BackupFile {
+  /** `\xNN` stands for each byte of a control character, a backslash or invalid UTF-8. */
+  name: string;
+  /** What it is. */
+  type: BackupFileType;
+  /** Length of a file. */
+  sizeBytes: bigint;
+  /** When its content last changed. */
+  modifiedAt:
+    | Date
+    | undefined;
+  /** Unix permission bits. */
+  mode: number;
+  /** Numeric user of the guest. */
+  ownerUid: number;
+  /** Numeric group of the guest. */
+  ownerGid: number;
+  /** What a link points to, escaped like the name. */
+  linkTarget: string;
+}
+
+/** A file or directory to download. */
+export interface DownloadBackupFileRequest {
+  /** Name of the backup. */
+  name: string;
+  /** FAILED_PRECONDITION unless the backup has this meta.uid. */
+  expectedUid?:
+    | string
+    | undefined;
+  /** Name of a file system; empty for the guest's own tree, or for the only file system. */
+  filesystem: string;
+  /** Path from the root, escaped like BackupFile.name. Links are followed. */
+  path: string;
+}
+
+/** The first message describes the download, and the others have its data. */
+export interface DownloadBackupFileResponse {
+  /** Only in the first message. A directory comes as a tar archive of unknown length. */
+  file?:
+    | BackupFile
+    | undefined;
+  /** The next part. */
+  data: Buffer;
+  /** Only in the last message. Without it, the data is incomplete. */
+  isComplete: boolean;
 }
 
 function createBaseBackup(): Backup {
@@ -1576,6 +1744,7 @@ function createBaseRestoreBackupRequest(): RestoreBackupRequest {
     labels: {},
     dryRun: false,
     expectedUid: undefined,
+    forVirtualMachine: undefined,
   };
 }
 
@@ -1610,6 +1779,9 @@ export const RestoreBackupRequest: MessageFns<RestoreBackupRequest> = {
     }
     if (message.expectedUid !== undefined) {
       writer.uint32(82).string(message.expectedUid);
+    }
+    if (message.forVirtualMachine !== undefined) {
+      writer.uint32(90).string(message.forVirtualMachine);
     }
     return writer;
   },
@@ -1710,6 +1882,14 @@ export const RestoreBackupRequest: MessageFns<RestoreBackupRequest> = {
             message.expectedUid = reader.string();
             continue;
           }
+          case 11: {
+            if (tag !== 90) {
+              break;
+            }
+
+            message.forVirtualMachine = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1759,6 +1939,11 @@ export const RestoreBackupRequest: MessageFns<RestoreBackupRequest> = {
         : isSet(object.expected_uid)
         ? globalThis.String(object.expected_uid)
         : undefined,
+      forVirtualMachine: isSet(object.forVirtualMachine)
+        ? globalThis.String(object.forVirtualMachine)
+        : isSet(object.for_virtual_machine)
+        ? globalThis.String(object.for_virtual_machine)
+        : undefined,
     };
   },
 
@@ -1800,6 +1985,9 @@ export const RestoreBackupRequest: MessageFns<RestoreBackupRequest> = {
     if (message.expectedUid !== undefined) {
       obj.expectedUid = message.expectedUid;
     }
+    if (message.forVirtualMachine !== undefined) {
+      obj.forVirtualMachine = message.forVirtualMachine;
+    }
     return obj;
   },
 
@@ -1826,6 +2014,7 @@ export const RestoreBackupRequest: MessageFns<RestoreBackupRequest> = {
     );
     message.dryRun = object.dryRun ?? false;
     message.expectedUid = object.expectedUid ?? undefined;
+    message.forVirtualMachine = object.forVirtualMachine ?? undefined;
     return message;
   },
 };
@@ -3321,6 +3510,911 @@ export const DeleteBackupResponse: MessageFns<DeleteBackupResponse> = {
   },
 };
 
+function createBaseBrowseBackupRequest(): BrowseBackupRequest {
+  return { name: "", expectedUid: undefined, filesystem: "", path: "", pageToken: "" };
+}
+
+export const BrowseBackupRequest: MessageFns<BrowseBackupRequest> = {
+  encode(message: BrowseBackupRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.expectedUid !== undefined) {
+      writer.uint32(18).string(message.expectedUid);
+    }
+    if (message.filesystem !== "") {
+      writer.uint32(26).string(message.filesystem);
+    }
+    if (message.path !== "") {
+      writer.uint32(34).string(message.path);
+    }
+    if (message.pageToken !== "") {
+      writer.uint32(42).string(message.pageToken);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): BrowseBackupRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseBrowseBackupRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.expectedUid = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.filesystem = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.path = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.pageToken = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): BrowseBackupRequest {
+    return {
+      name: isSet(object.name) ? globalThis.String(object.name) : "",
+      expectedUid: isSet(object.expectedUid)
+        ? globalThis.String(object.expectedUid)
+        : isSet(object.expected_uid)
+        ? globalThis.String(object.expected_uid)
+        : undefined,
+      filesystem: isSet(object.filesystem) ? globalThis.String(object.filesystem) : "",
+      path: isSet(object.path) ? globalThis.String(object.path) : "",
+      pageToken: isSet(object.pageToken)
+        ? globalThis.String(object.pageToken)
+        : isSet(object.page_token)
+        ? globalThis.String(object.page_token)
+        : "",
+    };
+  },
+
+  toJSON(message: BrowseBackupRequest): unknown {
+    const obj: any = {};
+    if (message.name !== "") {
+      obj.name = message.name;
+    }
+    if (message.expectedUid !== undefined) {
+      obj.expectedUid = message.expectedUid;
+    }
+    if (message.filesystem !== "") {
+      obj.filesystem = message.filesystem;
+    }
+    if (message.path !== "") {
+      obj.path = message.path;
+    }
+    if (message.pageToken !== "") {
+      obj.pageToken = message.pageToken;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<BrowseBackupRequest>, I>>(base?: I): BrowseBackupRequest {
+    return BrowseBackupRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<BrowseBackupRequest>, I>>(object: I): BrowseBackupRequest {
+    const message = createBaseBrowseBackupRequest();
+    message.name = object.name ?? "";
+    message.expectedUid = object.expectedUid ?? undefined;
+    message.filesystem = object.filesystem ?? "";
+    message.path = object.path ?? "";
+    message.pageToken = object.pageToken ?? "";
+    return message;
+  },
+};
+
+function createBaseBrowseBackupResponse(): BrowseBackupResponse {
+  return {
+    operation: "",
+    isOpen: false,
+    filesystems: [],
+    files: [],
+    nextPageToken: "",
+    needsFilesystem: false,
+    isDirectory: false,
+  };
+}
+
+export const BrowseBackupResponse: MessageFns<BrowseBackupResponse> = {
+  encode(message: BrowseBackupResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.operation !== "") {
+      writer.uint32(10).string(message.operation);
+    }
+    if (message.isOpen !== false) {
+      writer.uint32(16).bool(message.isOpen);
+    }
+    for (const v of message.filesystems) {
+      BackupFilesystem.encode(v!, writer.uint32(26).fork()).join();
+    }
+    for (const v of message.files) {
+      BackupFile.encode(v!, writer.uint32(34).fork()).join();
+    }
+    if (message.nextPageToken !== "") {
+      writer.uint32(42).string(message.nextPageToken);
+    }
+    if (message.needsFilesystem !== false) {
+      writer.uint32(48).bool(message.needsFilesystem);
+    }
+    if (message.isDirectory !== false) {
+      writer.uint32(56).bool(message.isDirectory);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): BrowseBackupResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseBrowseBackupResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.operation = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.isOpen = reader.bool();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.filesystems.push(BackupFilesystem.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.files.push(BackupFile.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.nextPageToken = reader.string();
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.needsFilesystem = reader.bool();
+            continue;
+          }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.isDirectory = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): BrowseBackupResponse {
+    return {
+      operation: isSet(object.operation) ? globalThis.String(object.operation) : "",
+      isOpen: isSet(object.isOpen)
+        ? globalThis.Boolean(object.isOpen)
+        : isSet(object.is_open)
+        ? globalThis.Boolean(object.is_open)
+        : false,
+      filesystems: globalThis.Array.isArray(object?.filesystems)
+        ? object.filesystems.map((e: any) => BackupFilesystem.fromJSON(e))
+        : [],
+      files: globalThis.Array.isArray(object?.files) ? object.files.map((e: any) => BackupFile.fromJSON(e)) : [],
+      nextPageToken: isSet(object.nextPageToken)
+        ? globalThis.String(object.nextPageToken)
+        : isSet(object.next_page_token)
+        ? globalThis.String(object.next_page_token)
+        : "",
+      needsFilesystem: isSet(object.needsFilesystem)
+        ? globalThis.Boolean(object.needsFilesystem)
+        : isSet(object.needs_filesystem)
+        ? globalThis.Boolean(object.needs_filesystem)
+        : false,
+      isDirectory: isSet(object.isDirectory)
+        ? globalThis.Boolean(object.isDirectory)
+        : isSet(object.is_directory)
+        ? globalThis.Boolean(object.is_directory)
+        : false,
+    };
+  },
+
+  toJSON(message: BrowseBackupResponse): unknown {
+    const obj: any = {};
+    if (message.operation !== "") {
+      obj.operation = message.operation;
+    }
+    if (message.isOpen !== false) {
+      obj.isOpen = message.isOpen;
+    }
+    if (message.filesystems?.length) {
+      obj.filesystems = message.filesystems.map((e) => BackupFilesystem.toJSON(e));
+    }
+    if (message.files?.length) {
+      obj.files = message.files.map((e) => BackupFile.toJSON(e));
+    }
+    if (message.nextPageToken !== "") {
+      obj.nextPageToken = message.nextPageToken;
+    }
+    if (message.needsFilesystem !== false) {
+      obj.needsFilesystem = message.needsFilesystem;
+    }
+    if (message.isDirectory !== false) {
+      obj.isDirectory = message.isDirectory;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<BrowseBackupResponse>, I>>(base?: I): BrowseBackupResponse {
+    return BrowseBackupResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<BrowseBackupResponse>, I>>(object: I): BrowseBackupResponse {
+    const message = createBaseBrowseBackupResponse();
+    message.operation = object.operation ?? "";
+    message.isOpen = object.isOpen ?? false;
+    message.filesystems = object.filesystems?.map((e) => BackupFilesystem.fromPartial(e)) || [];
+    message.files = object.files?.map((e) => BackupFile.fromPartial(e)) || [];
+    message.nextPageToken = object.nextPageToken ?? "";
+    message.needsFilesystem = object.needsFilesystem ?? false;
+    message.isDirectory = object.isDirectory ?? false;
+    return message;
+  },
+};
+
+function createBaseBackupFilesystem(): BackupFilesystem {
+  return { name: "", disk: "", type: "", mountPoint: "", isReadable: false };
+}
+
+export const BackupFilesystem: MessageFns<BackupFilesystem> = {
+  encode(message: BackupFilesystem, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.disk !== "") {
+      writer.uint32(18).string(message.disk);
+    }
+    if (message.type !== "") {
+      writer.uint32(26).string(message.type);
+    }
+    if (message.mountPoint !== "") {
+      writer.uint32(34).string(message.mountPoint);
+    }
+    if (message.isReadable !== false) {
+      writer.uint32(40).bool(message.isReadable);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): BackupFilesystem {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseBackupFilesystem();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.disk = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.type = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.mountPoint = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.isReadable = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): BackupFilesystem {
+    return {
+      name: isSet(object.name) ? globalThis.String(object.name) : "",
+      disk: isSet(object.disk) ? globalThis.String(object.disk) : "",
+      type: isSet(object.type) ? globalThis.String(object.type) : "",
+      mountPoint: isSet(object.mountPoint)
+        ? globalThis.String(object.mountPoint)
+        : isSet(object.mount_point)
+        ? globalThis.String(object.mount_point)
+        : "",
+      isReadable: isSet(object.isReadable)
+        ? globalThis.Boolean(object.isReadable)
+        : isSet(object.is_readable)
+        ? globalThis.Boolean(object.is_readable)
+        : false,
+    };
+  },
+
+  toJSON(message: BackupFilesystem): unknown {
+    const obj: any = {};
+    if (message.name !== "") {
+      obj.name = message.name;
+    }
+    if (message.disk !== "") {
+      obj.disk = message.disk;
+    }
+    if (message.type !== "") {
+      obj.type = message.type;
+    }
+    if (message.mountPoint !== "") {
+      obj.mountPoint = message.mountPoint;
+    }
+    if (message.isReadable !== false) {
+      obj.isReadable = message.isReadable;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<BackupFilesystem>, I>>(base?: I): BackupFilesystem {
+    return BackupFilesystem.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<BackupFilesystem>, I>>(object: I): BackupFilesystem {
+    const message = createBaseBackupFilesystem();
+    message.name = object.name ?? "";
+    message.disk = object.disk ?? "";
+    message.type = object.type ?? "";
+    message.mountPoint = object.mountPoint ?? "";
+    message.isReadable = object.isReadable ?? false;
+    return message;
+  },
+};
+
+function createBaseBackupFile(): BackupFile {
+  return { name: "", type: 0, sizeBytes: 0n, modifiedAt: undefined, mode: 0, ownerUid: 0, ownerGid: 0, linkTarget: "" };
+}
+
+export const BackupFile: MessageFns<BackupFile> = {
+  encode(message: BackupFile, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.type !== 0) {
+      writer.uint32(16).int32(message.type);
+    }
+    if (message.sizeBytes !== 0n) {
+      if (BigInt.asUintN(64, message.sizeBytes) !== message.sizeBytes) {
+        throw new globalThis.Error("value provided for field message.sizeBytes of type uint64 too large");
+      }
+      writer.uint32(24).uint64(message.sizeBytes);
+    }
+    if (message.modifiedAt !== undefined) {
+      Timestamp.encode(toTimestamp(message.modifiedAt), writer.uint32(34).fork()).join();
+    }
+    if (message.mode !== 0) {
+      writer.uint32(40).uint32(message.mode);
+    }
+    if (message.ownerUid !== 0) {
+      writer.uint32(48).uint32(message.ownerUid);
+    }
+    if (message.ownerGid !== 0) {
+      writer.uint32(56).uint32(message.ownerGid);
+    }
+    if (message.linkTarget !== "") {
+      writer.uint32(66).string(message.linkTarget);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): BackupFile {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseBackupFile();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.type = reader.int32() as any;
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.sizeBytes = reader.uint64() as bigint;
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.modifiedAt = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.mode = reader.uint32();
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.ownerUid = reader.uint32();
+            continue;
+          }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.ownerGid = reader.uint32();
+            continue;
+          }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.linkTarget = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): BackupFile {
+    return {
+      name: isSet(object.name) ? globalThis.String(object.name) : "",
+      type: isSet(object.type) ? backupFileTypeFromJSON(object.type) : 0,
+      sizeBytes: isSet(object.sizeBytes)
+        ? BigInt(object.sizeBytes)
+        : isSet(object.size_bytes)
+        ? BigInt(object.size_bytes)
+        : 0n,
+      modifiedAt: isSet(object.modifiedAt)
+        ? fromJsonTimestamp(object.modifiedAt)
+        : isSet(object.modified_at)
+        ? fromJsonTimestamp(object.modified_at)
+        : undefined,
+      mode: isSet(object.mode) ? globalThis.Number(object.mode) : 0,
+      ownerUid: isSet(object.ownerUid)
+        ? globalThis.Number(object.ownerUid)
+        : isSet(object.owner_uid)
+        ? globalThis.Number(object.owner_uid)
+        : 0,
+      ownerGid: isSet(object.ownerGid)
+        ? globalThis.Number(object.ownerGid)
+        : isSet(object.owner_gid)
+        ? globalThis.Number(object.owner_gid)
+        : 0,
+      linkTarget: isSet(object.linkTarget)
+        ? globalThis.String(object.linkTarget)
+        : isSet(object.link_target)
+        ? globalThis.String(object.link_target)
+        : "",
+    };
+  },
+
+  toJSON(message: BackupFile): unknown {
+    const obj: any = {};
+    if (message.name !== "") {
+      obj.name = message.name;
+    }
+    if (message.type !== 0) {
+      obj.type = backupFileTypeToJSON(message.type);
+    }
+    if (message.sizeBytes !== 0n) {
+      obj.sizeBytes = message.sizeBytes.toString();
+    }
+    if (message.modifiedAt !== undefined) {
+      obj.modifiedAt = message.modifiedAt.toISOString();
+    }
+    if (message.mode !== 0) {
+      obj.mode = Math.round(message.mode);
+    }
+    if (message.ownerUid !== 0) {
+      obj.ownerUid = Math.round(message.ownerUid);
+    }
+    if (message.ownerGid !== 0) {
+      obj.ownerGid = Math.round(message.ownerGid);
+    }
+    if (message.linkTarget !== "") {
+      obj.linkTarget = message.linkTarget;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<BackupFile>, I>>(base?: I): BackupFile {
+    return BackupFile.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<BackupFile>, I>>(object: I): BackupFile {
+    const message = createBaseBackupFile();
+    message.name = object.name ?? "";
+    message.type = object.type ?? 0;
+    message.sizeBytes = (object.sizeBytes !== undefined && object.sizeBytes !== null) ? BigInt(object.sizeBytes) : 0n;
+    message.modifiedAt = object.modifiedAt ?? undefined;
+    message.mode = object.mode ?? 0;
+    message.ownerUid = object.ownerUid ?? 0;
+    message.ownerGid = object.ownerGid ?? 0;
+    message.linkTarget = object.linkTarget ?? "";
+    return message;
+  },
+};
+
+function createBaseDownloadBackupFileRequest(): DownloadBackupFileRequest {
+  return { name: "", expectedUid: undefined, filesystem: "", path: "" };
+}
+
+export const DownloadBackupFileRequest: MessageFns<DownloadBackupFileRequest> = {
+  encode(message: DownloadBackupFileRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.expectedUid !== undefined) {
+      writer.uint32(18).string(message.expectedUid);
+    }
+    if (message.filesystem !== "") {
+      writer.uint32(26).string(message.filesystem);
+    }
+    if (message.path !== "") {
+      writer.uint32(34).string(message.path);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): DownloadBackupFileRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseDownloadBackupFileRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.expectedUid = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.filesystem = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.path = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): DownloadBackupFileRequest {
+    return {
+      name: isSet(object.name) ? globalThis.String(object.name) : "",
+      expectedUid: isSet(object.expectedUid)
+        ? globalThis.String(object.expectedUid)
+        : isSet(object.expected_uid)
+        ? globalThis.String(object.expected_uid)
+        : undefined,
+      filesystem: isSet(object.filesystem) ? globalThis.String(object.filesystem) : "",
+      path: isSet(object.path) ? globalThis.String(object.path) : "",
+    };
+  },
+
+  toJSON(message: DownloadBackupFileRequest): unknown {
+    const obj: any = {};
+    if (message.name !== "") {
+      obj.name = message.name;
+    }
+    if (message.expectedUid !== undefined) {
+      obj.expectedUid = message.expectedUid;
+    }
+    if (message.filesystem !== "") {
+      obj.filesystem = message.filesystem;
+    }
+    if (message.path !== "") {
+      obj.path = message.path;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<DownloadBackupFileRequest>, I>>(base?: I): DownloadBackupFileRequest {
+    return DownloadBackupFileRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<DownloadBackupFileRequest>, I>>(object: I): DownloadBackupFileRequest {
+    const message = createBaseDownloadBackupFileRequest();
+    message.name = object.name ?? "";
+    message.expectedUid = object.expectedUid ?? undefined;
+    message.filesystem = object.filesystem ?? "";
+    message.path = object.path ?? "";
+    return message;
+  },
+};
+
+function createBaseDownloadBackupFileResponse(): DownloadBackupFileResponse {
+  return { file: undefined, data: Buffer.alloc(0), isComplete: false };
+}
+
+export const DownloadBackupFileResponse: MessageFns<DownloadBackupFileResponse> = {
+  encode(message: DownloadBackupFileResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.file !== undefined) {
+      BackupFile.encode(message.file, writer.uint32(10).fork()).join();
+    }
+    if (message.data.length !== 0) {
+      writer.uint32(18).bytes(message.data);
+    }
+    if (message.isComplete !== false) {
+      writer.uint32(24).bool(message.isComplete);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): DownloadBackupFileResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseDownloadBackupFileResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.file = BackupFile.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.data = Buffer.from(reader.bytes());
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.isComplete = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): DownloadBackupFileResponse {
+    return {
+      file: isSet(object.file) ? BackupFile.fromJSON(object.file) : undefined,
+      data: isSet(object.data) ? Buffer.from(bytesFromBase64(object.data)) : Buffer.alloc(0),
+      isComplete: isSet(object.isComplete)
+        ? globalThis.Boolean(object.isComplete)
+        : isSet(object.is_complete)
+        ? globalThis.Boolean(object.is_complete)
+        : false,
+    };
+  },
+
+  toJSON(message: DownloadBackupFileResponse): unknown {
+    const obj: any = {};
+    if (message.file !== undefined) {
+      obj.file = BackupFile.toJSON(message.file);
+    }
+    if (message.data.length !== 0) {
+      obj.data = base64FromBytes(message.data);
+    }
+    if (message.isComplete !== false) {
+      obj.isComplete = message.isComplete;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<DownloadBackupFileResponse>, I>>(base?: I): DownloadBackupFileResponse {
+    return DownloadBackupFileResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<DownloadBackupFileResponse>, I>>(object: I): DownloadBackupFileResponse {
+    const message = createBaseDownloadBackupFileResponse();
+    message.file = (object.file !== undefined && object.file !== null)
+      ? BackupFile.fromPartial(object.file)
+      : undefined;
+    message.data = object.data ?? Buffer.alloc(0);
+    message.isComplete = object.isComplete ?? false;
+    return message;
+  },
+};
+
 /** Backups: create, list, watch, restore, verify, assign, delete. */
 export type BackupServiceService = typeof BackupServiceService;
 export const BackupServiceService = {
@@ -3395,6 +4489,36 @@ export const BackupServiceService = {
     responseDeserialize: (value: Buffer): VerifyBackupResponse => VerifyBackupResponse.decode(value),
   },
   /**
+   * Lists a directory in a backup. The first call starts an operation that opens the backup in a
+   * throwaway VM, and is answered without is_open. FAILED_PRECONDITION if no node has libguestfs,
+   * RESOURCE_EXHAUSTED if too many backups are open, NOT_FOUND for the path.
+   */
+  browseBackup: {
+    path: "/keelson.v1.BackupService/BrowseBackup" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: BrowseBackupRequest): Buffer => Buffer.from(BrowseBackupRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): BrowseBackupRequest => BrowseBackupRequest.decode(value),
+    responseSerialize: (value: BrowseBackupResponse): Buffer =>
+      Buffer.from(BrowseBackupResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): BrowseBackupResponse => BrowseBackupResponse.decode(value),
+  },
+  /**
+   * Streams a file, or a directory as a tar archive. FAILED_PRECONDITION unless BrowseBackup has
+   * opened the backup.
+   */
+  downloadBackupFile: {
+    path: "/keelson.v1.BackupService/DownloadBackupFile" as const,
+    requestStream: false as const,
+    responseStream: true as const,
+    requestSerialize: (value: DownloadBackupFileRequest): Buffer =>
+      Buffer.from(DownloadBackupFileRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): DownloadBackupFileRequest => DownloadBackupFileRequest.decode(value),
+    responseSerialize: (value: DownloadBackupFileResponse): Buffer =>
+      Buffer.from(DownloadBackupFileResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): DownloadBackupFileResponse => DownloadBackupFileResponse.decode(value),
+  },
+  /**
    * Gives a tenant a backup that a scan imported, or whose tenant was deleted. Its name moves to
    * the tenant's scope. FAILED_PRECONDITION for other backups, and while it is in use.
    */
@@ -3443,6 +4567,17 @@ export interface BackupServiceServer extends UntypedServiceImplementation {
   restoreBackup: handleUnaryCall<RestoreBackupRequest, RestoreBackupResponse>;
   /** Reads all data of a backup from the target and compares its checksums. */
   verifyBackup: handleUnaryCall<VerifyBackupRequest, VerifyBackupResponse>;
+  /**
+   * Lists a directory in a backup. The first call starts an operation that opens the backup in a
+   * throwaway VM, and is answered without is_open. FAILED_PRECONDITION if no node has libguestfs,
+   * RESOURCE_EXHAUSTED if too many backups are open, NOT_FOUND for the path.
+   */
+  browseBackup: handleUnaryCall<BrowseBackupRequest, BrowseBackupResponse>;
+  /**
+   * Streams a file, or a directory as a tar archive. FAILED_PRECONDITION unless BrowseBackup has
+   * opened the backup.
+   */
+  downloadBackupFile: handleServerStreamingCall<DownloadBackupFileRequest, DownloadBackupFileResponse>;
   /**
    * Gives a tenant a backup that a scan imported, or whose tenant was deleted. Its name moves to
    * the tenant's scope. FAILED_PRECONDITION for other backups, and while it is in use.
@@ -3553,6 +4688,39 @@ export interface BackupServiceClient extends Client {
     callback: (error: ServiceError | null, response: VerifyBackupResponse) => void,
   ): ClientUnaryCall;
   /**
+   * Lists a directory in a backup. The first call starts an operation that opens the backup in a
+   * throwaway VM, and is answered without is_open. FAILED_PRECONDITION if no node has libguestfs,
+   * RESOURCE_EXHAUSTED if too many backups are open, NOT_FOUND for the path.
+   */
+  browseBackup(
+    request: BrowseBackupRequest,
+    callback: (error: ServiceError | null, response: BrowseBackupResponse) => void,
+  ): ClientUnaryCall;
+  browseBackup(
+    request: BrowseBackupRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: BrowseBackupResponse) => void,
+  ): ClientUnaryCall;
+  browseBackup(
+    request: BrowseBackupRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: BrowseBackupResponse) => void,
+  ): ClientUnaryCall;
+  /**
+   * Streams a file, or a directory as a tar archive. FAILED_PRECONDITION unless BrowseBackup has
+   * opened the backup.
+   */
+  downloadBackupFile(
+    request: DownloadBackupFileRequest,
+    options?: Partial<CallOptions>,
+  ): ClientReadableStream<DownloadBackupFileResponse>;
+  downloadBackupFile(
+    request: DownloadBackupFileRequest,
+    metadata?: Metadata,
+    options?: Partial<CallOptions>,
+  ): ClientReadableStream<DownloadBackupFileResponse>;
+  /**
    * Gives a tenant a backup that a scan imported, or whose tenant was deleted. Its name moves to
    * the tenant's scope. FAILED_PRECONDITION for other backups, and while it is in use.
    */
@@ -3600,6 +4768,14 @@ export const BackupServiceClient = makeGenericClientConstructor(
   service: typeof BackupServiceService;
   serviceName: string;
 };
+
+function bytesFromBase64(b64: string): Uint8Array {
+  return Uint8Array.from(globalThis.Buffer.from(b64, "base64"));
+}
+
+function base64FromBytes(arr: Uint8Array): string {
+  return globalThis.Buffer.from(arr).toString("base64");
+}
 
 type Builtin = Date | Function | Uint8Array | string | number | boolean | bigint | undefined;
 

@@ -65,6 +65,8 @@ export const OperationKind = {
   OPERATION_KIND_BACKUP_VERIFY: 21,
   /** OPERATION_KIND_BACKUP_RESTORE - Restores a backup. Cancelling removes the new volume or VM, or undoes a restore in place. */
   OPERATION_KIND_BACKUP_RESTORE: 22,
+  /** OPERATION_KIND_BACKUP_BROWSE - Keeps a backup open for its files, until it is idle. Cancelling closes it. */
+  OPERATION_KIND_BACKUP_BROWSE: 23,
   /** OPERATION_KIND_VIRTUAL_MACHINE_ROLLBACK - Rolls a VM back to a VM snapshot or a backup. Can be cancelled until its disks change. */
   OPERATION_KIND_VIRTUAL_MACHINE_ROLLBACK: 30,
   /** OPERATION_KIND_VIRTUAL_MACHINE_CLONE - Copies the disks of a cloned VM. Cancelling removes the clone. */
@@ -104,6 +106,7 @@ export namespace OperationKind {
   export type OPERATION_KIND_BACKUP_CREATE = typeof OperationKind.OPERATION_KIND_BACKUP_CREATE;
   export type OPERATION_KIND_BACKUP_VERIFY = typeof OperationKind.OPERATION_KIND_BACKUP_VERIFY;
   export type OPERATION_KIND_BACKUP_RESTORE = typeof OperationKind.OPERATION_KIND_BACKUP_RESTORE;
+  export type OPERATION_KIND_BACKUP_BROWSE = typeof OperationKind.OPERATION_KIND_BACKUP_BROWSE;
   export type OPERATION_KIND_VIRTUAL_MACHINE_ROLLBACK = typeof OperationKind.OPERATION_KIND_VIRTUAL_MACHINE_ROLLBACK;
   export type OPERATION_KIND_VIRTUAL_MACHINE_CLONE = typeof OperationKind.OPERATION_KIND_VIRTUAL_MACHINE_CLONE;
   export type OPERATION_KIND_VIRTUAL_MACHINE_REINSTALL = typeof OperationKind.OPERATION_KIND_VIRTUAL_MACHINE_REINSTALL;
@@ -168,6 +171,9 @@ export function operationKindFromJSON(object: any): OperationKind {
     case 22:
     case "OPERATION_KIND_BACKUP_RESTORE":
       return OperationKind.OPERATION_KIND_BACKUP_RESTORE;
+    case 23:
+    case "OPERATION_KIND_BACKUP_BROWSE":
+      return OperationKind.OPERATION_KIND_BACKUP_BROWSE;
     case 30:
     case "OPERATION_KIND_VIRTUAL_MACHINE_ROLLBACK":
       return OperationKind.OPERATION_KIND_VIRTUAL_MACHINE_ROLLBACK;
@@ -235,6 +241,8 @@ export function operationKindToJSON(object: OperationKind): string {
       return "OPERATION_KIND_BACKUP_VERIFY";
     case OperationKind.OPERATION_KIND_BACKUP_RESTORE:
       return "OPERATION_KIND_BACKUP_RESTORE";
+    case OperationKind.OPERATION_KIND_BACKUP_BROWSE:
+      return "OPERATION_KIND_BACKUP_BROWSE";
     case OperationKind.OPERATION_KIND_VIRTUAL_MACHINE_ROLLBACK:
       return "OPERATION_KIND_VIRTUAL_MACHINE_ROLLBACK";
     case OperationKind.OPERATION_KIND_VIRTUAL_MACHINE_CLONE:
