@@ -324,3 +324,34 @@ it('takes the source of a cancelled move back within minutes of the end of a lon
     expect(await scenario.until(() => statusOf(scenario).phase === 'Ready')).toBeLessThan(240_000)
     await expectRepaired(scenario)
   }))
+
+it('keeps the retired target of a cancelled move once the sole copy is lost', () =>
+  runScenario({ drbd: 8 }, async (scenario) => {
+    const { faults, run, until, wait } = scenario
+    await postponeHealing(scenario)
+
+    const [source = '', peer = '', target = ''] = await createOnTwoNodes(scenario)
+    await run('AttachVolume', { ...ATTACH, node: peer })
+    await untilWritten(scenario)
+    await run('MoveReplica', { volume: 'v', fromNode: source, toNode: target, toPool: '' })
+
+    // The target completes its sync without reporting that.
+    const reported = () => statusOf(scenario).replicas.find(({ node }) => node === target)
+    await until(() => reported()?.replication?.peers[0]?.connection === 'Connected', 1)
+
+    const reconnectAgent = faults.cutControl(target)
+    await until(() => completeDisks(scenario).includes(target))
+    await untilWritten(scenario)
+
+    faults.cutLink(source, peer)
+    await cancelMove(scenario)
+    await wait(5_000)
+    faults.destroy(peer)
+    reconnectAgent()
+    await wait(15_000)
+    await run('ConfirmNodeOff', { node: peer, why: 'destroyed' })
+    await run('LoseNode', { node: peer, acceptDataLoss: true })
+
+    await until(() => statusOf(scenario).phase === 'Ready')
+    expect(completeDisks(scenario).toSorted()).toEqual([source, target].toSorted())
+  }))

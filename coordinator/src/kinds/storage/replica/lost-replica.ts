@@ -83,14 +83,26 @@ export function withoutLostReplica(
     return isRetired(original, lost) ? volume : withRetiredNode(volume, node)
   }
 
-  // DRBD 8.4 cannot compare a retired replica with its successor, which has the newer data.
-  const comparable =
-    isLimitedToTwoNodes(state, volume) && dataReplicas(volume).some(hasSynced)
-      ? []
-      : retiredReplicas(volume)
+  if (isLimitedToTwoNodes(state, volume)) volume = asComparablePair(volume)
 
-  const retiredNodes = unlessEmpty(comparable.map((replica) => replica.node))
+  const retiredNodes = unlessEmpty(retiredReplicas(volume).map((replica) => replica.node))
   return withUnknownWriter(withStatus(withoutSoleCopy(volume, node), { retiredNodes }), now)
+}
+
+/** DRBD 8.4 compares only the two members of a pair, so a retired replica rejoins or ends. */
+function asComparablePair(volume: Volume): Volume {
+  const [member, second] = dataReplicas(volume)
+  const [retired] = retiredReplicas(volume)
+  if (!member || !retired || !dataReplicas(volume).some(hasSynced)) return volume
+
+  // A move's target that has synced is newer than the source.
+  if (second || member.node === volume.status.move?.toNode) {
+    return withStatus(volume, { retiredNodes: undefined })
+  }
+
+  // The retired target of a cancelled move may be the newer one. It rejoins at once, because a
+  // member that is left alone begins a data generation, which would make that a split brain.
+  return reinstate(volume, retired)
 }
 
 /** A lost node's replicas go in later transactions, and a doubt can arise before their turn. */
