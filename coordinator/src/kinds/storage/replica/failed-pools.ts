@@ -4,7 +4,10 @@ import { createSelection, poolId, type StateView } from '../../../state/index.ts
 import { isShutDown } from '../../common/lookup.ts'
 import { replicationSettings } from '../replication/settings.ts'
 
-const failedPools = createSelection(({ status }: StoragePool) => status.phase === 'Failed')
+/** The pools that are missing or do not answer. */
+export const failedPools: (pools: StateView['pools']) => readonly StoragePool[] = createSelection(
+  ({ status }: StoragePool) => status.phase === 'Failed',
+)
 
 /** Whether the replica's pool is missing or does not answer. A locked pool has not failed. */
 export function isInFailedPool(state: StateView, { node, pool }: Replica): boolean {

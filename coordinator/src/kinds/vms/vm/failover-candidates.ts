@@ -2,7 +2,10 @@
 
 import type { Node, VirtualMachine } from '@keelson/shared/model'
 import { createSelection, type StateView } from '../../../state/index.ts'
+import type { AssignmentRecord } from '../../common/assignment.ts'
 import { currentOffConfirmation } from '../../common/lookup.ts'
+import { failedPools } from '../../storage/replica/failed-pools.ts'
+import { showsAttachRefusal } from './attach-refusal.ts'
 import { vmsWithFailedDisks } from './failed-disks.ts'
 import { canRestartOnQuorateNode, showsNoQuorum } from './lost-quorum.ts'
 import { isHaltedOrDeleted, whyTiedToNode } from './pending-stop.ts'
@@ -35,7 +38,7 @@ export function vmsWithoutQuorum(state: StateView): readonly string[] {
   const isBlockedByNodeWithoutQuorum = (vm: VirtualMachine): boolean =>
     asOnHolderWithoutQuorum(state, vm) !== undefined
 
-  const awaitingRelease = startingVms(virtualMachines).filter(isBlockedByNodeWithoutQuorum)
+  const awaitingRelease = heldVms(state).filter(isBlockedByNodeWithoutQuorum)
 
   const candidates = candidatesByPriority([
     // The node is offline, and its loss of quorum makes a failover safe.
@@ -45,7 +48,7 @@ export function vmsWithoutQuorum(state: StateView): readonly string[] {
     // The node is online but has lost quorum, which another node has.
     ...vmsShowingNoQuorum(virtualMachines).filter((vm) => canRestartOnQuorateNode(state, vm)),
     // Only other nodes have usable replicas.
-    ...[...startingVms(virtualMachines), ...vmsWithFailedDisks(state)].filter(
+    ...[...vmsThatMayNotStart(state), ...vmsWithFailedDisks(state)].filter(
       (vm) => nodesForStrandedVm(state, vm).length > 0,
     ),
   ])
@@ -53,7 +56,30 @@ export function vmsWithoutQuorum(state: StateView): readonly string[] {
   return [...candidates, ...awaitingRelease.map(({ meta }) => meta.name)]
 }
 
-const startingVms = createSelection(({ status }: VirtualMachine) => status.phase === 'Starting')
+// A cold start has thousands of Starting VMs, so each pass looks only at those with an obstacle.
+
+/** The VMs that another node may still have, by name. */
+function heldVms(state: StateView): readonly VirtualMachine[] {
+  const names = heldAssignments(state.table('hostItem')).map(({ name }) => name)
+  return [...new Set(names)].sort().flatMap((name) => state.virtualMachines.get(name) ?? [])
+}
+
+/** The Starting VMs that were refused a volume, or whose node has a failed pool. */
+function vmsThatMayNotStart(state: StateView): readonly VirtualMachine[] {
+  const besideFailedPools = failedPools(state.pools)
+    .flatMap(({ spec }) => [...state.nodeIndex.vmsOn(spec.node)])
+    .map((name) => state.virtualMachines.get(name)!)
+
+  return [...refusedVms(state.virtualMachines), ...besideFailedPools].filter(
+    ({ status }) => status.phase === 'Starting',
+  )
+}
+
+const heldAssignments = createSelection(
+  ({ heldBy, kind }: AssignmentRecord) => kind === 'machine' && heldBy !== undefined,
+)
+
+const refusedVms = createSelection(showsAttachRefusal)
 const vmsShowingNoQuorum = createSelection(showsNoQuorum)
 const confirmedOffNodes = createSelection(
   (node: Node) => currentOffConfirmation(node) !== undefined,
