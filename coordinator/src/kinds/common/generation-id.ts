@@ -2,6 +2,9 @@
 import type { Draft, StateView, VmRecord } from '../../state/index.ts'
 import { derivedUid } from './compose.ts'
 
+/** Each desired state of a node needs the IDs of all its VMs, and deriving one is slow. */
+const derived = new WeakMap<VmRecord['meta'], { readonly key: string; readonly id: string }>()
+
 /** Undefined for a VM of hardware version 1, which has no such device. */
 export function vmGenerationId(state: StateView, vm: VmRecord): string | undefined {
   const { hardwareVersion, meta, rollbacks = 0, spec, status } = vm
@@ -10,7 +13,9 @@ export function vmGenerationId(state: StateView, vm: VmRecord): string | undefin
   // A restored volume can replace the system disk of an existing VM.
   const system = spec.disks.find(({ bus, readOnly }) => !readOnly && bus !== 'Firmware')
   const volume = status.disks.find(({ name }) => name === system?.name)?.volume ?? ''
-  return derivedUid(meta.uid, `${rollbacks}/${state.volumes.get(volume)?.meta.uid ?? ''}`)
+  const key = `${rollbacks}/${state.volumes.get(volume)?.meta.uid ?? ''}`
+  if (derived.get(meta)?.key !== key) derived.set(meta, { key, id: derivedUid(meta.uid, key) })
+  return derived.get(meta)!.id
 }
 
 /** Gives the VMs of a volume that is being rolled back a new ID. */

@@ -81,7 +81,10 @@ export interface ScheduleStatus {
   readonly lastRun?: ScheduleRun
   /** When a run last finished with at least one success and no failure. */
   readonly lastSuccessAt?: number
-  /** Number of sources that the schedule selects now. */
+  /**
+   * Number of sources that the schedule selects now. This and the next counts do not change during
+   * a run.
+   */
   readonly sourceCount: number
   /**
    * Snapshots or backups of VMs and volumes that are outside the retention rules already. The next

@@ -3,7 +3,7 @@ import { type RepositoryAccess, repositoryAccess } from '@keelson/shared/backup-
 import { formatSize } from '@keelson/shared/model'
 import type { BackupTask } from '@keelson/shared/node-items'
 import { copyTimeMs, type Wait } from '../../../operations/index.ts'
-import { createTally, type Draft, type StateView } from '../../../state/index.ts'
+import { createGrouping, createTally, type Draft, type StateView } from '../../../state/index.ts'
 import { derivedUid } from '../../common/compose.ts'
 import { isOnline } from '../../common/lookup.ts'
 import { offlineMs } from '../../storage/replica/snapshot-copies.ts'
@@ -19,6 +19,7 @@ const QUEUE_TIME_MS = 6 * 3_600_000
 /** Why `chooseNode` found none. */
 export const NO_NODE = 'no online node has restic; install it with apt-get install restic'
 
+const jobsByNode = createGrouping(({ node }: BackupJob) => node)
 const countByNode = createTally(({ node }: BackupJob) => node)
 
 function jobCount(state: StateView, node: string): number {
@@ -27,8 +28,7 @@ function jobCount(state: StateView, node: string): number {
 
 /** The jobs of a node. */
 export function jobsOn(state: StateView, node: string): readonly BackupJob[] {
-  if (jobCount(state, node) === 0) return []
-  return [...state.table('dataBackupJob').values()].filter((job) => job.node === node)
+  return jobsByNode(state.table('dataBackupJob'), node)
 }
 
 /** The jobs of one target scan, backup, verification or restore. */

@@ -33,14 +33,29 @@ export const schedules = defineResource({
   },
 })
 
+type Counts = Pick<ScheduleStatus, 'expiredCount' | 'heldCount' | 'sourceCount'>
+
+const countsByRun = new WeakMap<ScheduleRecord['spec'], { sequence: number; counts: Counts }>()
+
 function statusOf(state: StateView, schedule: ScheduleRecord): ScheduleStatus {
   const { spec, status } = schedule
+  const run = status.currentRun
+  if (!run) return { ...status, ...countsOf(state, schedule) }
+
+  // A run changes its record for every source. Counting all sources for each watcher at each change
+  // would be quadratic, so a run keeps its first counts.
+  if (countsByRun.get(spec)?.sequence !== run.sequence) {
+    countsByRun.set(spec, { sequence: run.sequence, counts: countsOf(state, schedule) })
+  }
+
+  return { ...status, currentRun: withRetries(run, schedule), ...countsByRun.get(spec)!.counts }
+}
+
+function countsOf(state: StateView, schedule: ScheduleRecord): Counts {
   const sources = [...allSources(state)].filter(selectorOf(state, schedule))
   const { expiredCount, heldCount } = countExpired(state, schedule)
   return {
-    ...status,
-    ...(status.currentRun && { currentRun: withRetries(status.currentRun, schedule) }),
-    sourceCount: spec.action === 'ClusterBackup' ? 1 : sources.length,
+    sourceCount: schedule.spec.action === 'ClusterBackup' ? 1 : sources.length,
     expiredCount,
     ...(heldCount > 0 && { heldCount }),
   }

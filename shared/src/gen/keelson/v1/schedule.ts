@@ -235,7 +235,10 @@ export interface ScheduleStatus {
   lastSuccessAt?:
     | Date
     | undefined;
-  /** Number of sources that the schedule selects now. */
+  /**
+   * Number of sources that the schedule selects now. This and the next counts do not change during
+   * a run.
+   */
   sourceCount: number;
   /**
    * Snapshots or backups of VMs and volumes that are outside the retention rules already. The next
