@@ -1,7 +1,8 @@
 /** The parallel reader, with a real S3 server, both versions of restic, and QEMU's NBD client. */
 import { execFile } from 'node:child_process'
-import { createHash } from 'node:crypto'
-import { readFile } from 'node:fs/promises'
+import { hash } from 'node:crypto'
+import { mkdtempDisposable, readFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, afterEach, beforeAll, beforeEach, expect, it, vi } from 'vitest'
@@ -99,8 +100,9 @@ it('names the cause when the server refuses its keys', async () => {
 
 it('serves the same bytes to QEMU over NBD, and accepts no write', async () => {
   const { checksum, target } = await withHiddenData('served')
-  const socket = join(xfs.directory, 'disks.nbd')
-  const copy = join(xfs.directory, 'copy.raw')
+  await using directory = await mkdtempDisposable(join(tmpdir(), 'keelson-nbd-'))
+  const socket = join(directory.path, 'disks.nbd')
+  const copy = join(directory.path, 'copy.raw')
   const url = `nbd+unix:///0?socket=${socket}`
   const run = promisify(execFile)
 
@@ -112,11 +114,7 @@ it('serves the same bytes to QEMU over NBD, and accepts no write', async () => {
   try {
     expect((await events.next()).value).toEqual({ type: 'Serving', disks: ['data'] })
     await run('qemu-img', ['convert', '-f', 'raw', url, copy])
-    expect(
-      createHash('sha256')
-        .update(await readFile(copy))
-        .digest('hex'),
-    ).toBe(checksum)
+    expect(hash('sha256', await readFile(copy))).toBe(checksum)
     await expect(run('qemu-io', ['-f', 'raw', '-c', 'write 0 512', url])).rejects.toThrow(
       /read-only|Permission denied/i,
     )

@@ -1,10 +1,9 @@
 /** The maintenance of a simulated node with replicated VMs, compared with its migrations alone. */
 
 import { MIGRATION_MS } from '../../agent/src/vms/simulated.ts'
-import { runCli } from '../../cli/src/app/index.ts'
-import { createTestTerminal } from '../../cli/src/testing/index.ts'
 import { until } from '../programs/index.ts'
 import { startCluster } from './cluster.ts'
+import { commandLineOf } from './command-line.ts'
 import type { Note } from './figures.ts'
 import { timed } from './measure.ts'
 
@@ -15,14 +14,7 @@ const AT_ONCE = 2
 /** Each VM has two disks with three replicas. */
 export async function benchMaintenance(note: Note): Promise<void> {
   await using cluster = await startCluster(3)
-
-  /** Returns the lines of the output, without a kind before a name. */
-  async function run(line: string): Promise<string[]> {
-    const terminal = createTestTerminal({ env: { KEELSON_CONFIG: cluster.contextFile } })
-    if ((await runCli(line.split(' '), terminal)) !== 0) throw new Error(terminal.output.stderr)
-    return terminal.output.stdout.match(/[^/\n]+$/gm) ?? []
-  }
-
+  const run = commandLineOf(cluster)
   const [node, ...others] = await run('node list -o name')
 
   const cordon = async (verb: string): Promise<void> => {

@@ -49,8 +49,8 @@ export interface ClientOptions {
 
 /** How long a new leader is waited for before old answers are taken. */
 const LEADER_MS = 3_000
-/** Only these can be asked twice. */
-const READS = /\/(Get|List)\w*$/
+/** The paths of the methods that change nothing. Only these can be asked twice. */
+export const READS: RegExp = /\/(Get|List)\w*$/
 
 /** Makes a client; it connects with its first call. */
 export function createClient(target: Target, options: ClientOptions): Client {

@@ -143,6 +143,8 @@ async function measureDialling(
   { pauses, sessions }: Watched,
   note: Note,
 ): Promise<void> {
+  const usedSeconds = () => Promise.all(coordinators.map((one) => one.cpuSeconds()))
+  const idle = await usedSeconds()
   const dialled = Date.now()
   sessions.dial()
   note({ name: 'all dial at once', value: await sessions.connected(), goal: 60_000, ...SOONER })
@@ -151,8 +153,14 @@ async function measureDialling(
   for (const why of sessions.lastEnds()) process.stderr.write(`    one ended while ${why}\n`)
   await delay(10_000)
 
-  const usedSeconds = () => Promise.all(coordinators.map((one) => one.cpuSeconds()))
   const before = await usedSeconds()
+  const connecting = before[leader]! - idle[leader]!
+  note({
+    name: "the leader's CPU time until 10 s later",
+    value: connecting,
+    unit: 's',
+    better: 'lower',
+  })
   await delay(WATCHED_MS)
 
   const used = (await usedSeconds()).map((after, at) => ((after - before[at]!) * 1e5) / WATCHED_MS)

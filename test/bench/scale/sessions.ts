@@ -21,7 +21,7 @@ import { CODES } from '@keelson/shared/errors'
 import { type AgentMessage, type DesiredState, withDelta } from '@keelson/shared/model'
 import { createSigningRequest, type KeyPairPem, loadAuthority, nodeUri } from '@keelson/shared/pki'
 import { systemClock, systemRng } from '@keelson/shared/runtime'
-import { hostName, modelOf, POOL_SIZE } from './state.ts'
+import { CAPABILITIES, hostName, modelOf, POOL_SIZE } from './state.ts'
 
 /** What a process is forked with, as JSON in its first argument. */
 export interface SessionsOrder {
@@ -175,7 +175,9 @@ async function createHost(index: number) {
         rest = rest.subarray(5 + length)
       }
     })
-    send({ type: 'hello', hello: helloOf(node, { cpuCount, memoryBytes, ledgerGeneration }) })
+
+    const facts = { capabilities: CAPABILITIES, cpuCount, memoryBytes, ledgerGeneration }
+    send({ type: 'hello', hello: helloOf(node, facts) })
   }
 
   function hear(bytes: Buffer): void {

@@ -1,15 +1,16 @@
 /**
- * Builds the records of a large cluster: each node has hardware, volumes and ten VMs. A few nodes
+ * Builds the records of a large cluster: each node has hardware, volumes and ten running VMs. A few nodes
  * go through the coordinator's decisions; the rest are renamed copies.
  */
 import { simulateHardware } from '@keelson/agent/sim'
-import { type Command, decide } from '@keelson/coordinator/kinds'
+import { type Command, decide, staleAssignments } from '@keelson/coordinator/kinds'
 import {
   type ClusterState,
   createClusterState,
   RECORD_KINDS,
   RECORD_SCHEMAS,
   recordKey,
+  type Write,
 } from '@keelson/coordinator/state'
 import { convergedReport, helloOf, vmSpec } from '@keelson/coordinator/testing'
 import { NO_RULES, RACK_LABEL } from '@keelson/shared/model'
@@ -22,6 +23,9 @@ const PER_HOST = 10
 const RACK = 40
 const GIB = 2 ** 30
 const TOKEN = { id: 'bench', secretSha256: 'x' }
+
+/** What every node can do. */
+export const CAPABILITIES = ['file', 'drbd', 'kvm', 'network', 'machine']
 
 /** What every pool says of itself. */
 export const POOL_SIZE = { totalBytes: 100 * GIB, freeBytes: 100 * GIB }
@@ -42,34 +46,58 @@ export function* largeCluster(
   founders: Founders,
   volumesPerHost = PER_HOST,
 ): Generator<[string, string]> {
-  const state = decideModels(founders, volumesPerHost)
-  const own: [string, string][][] = range(MODELS).map(() => [])
-  for (const kind of RECORD_KINDS) {
-    for (const id of state.table(kind).sortedIds()) {
-      const value = state.table(kind).get(id)
-      const record: [string, string] = [
-        recordKey(kind, id),
-        RECORD_SCHEMAS.encode({ kind, value }, RECORD_SCHEMAS.newest),
-      ]
-
-      const model = /^h\d{5}/.exec(id)
-      if (model) own[Number(model[0].slice(1))]!.push(record)
-      else yield record
-    }
+  const models = decideModels(founders, volumesPerHost)
+  const state = createClusterState()
+  const run = createRunner(state)
+  const own: Write[][] = range(MODELS).map(() => [])
+  for (const record of recordsOf(models)) {
+    const model = /^h\d{5}/.exec(record.id)
+    if (model) own[Number(model[0].slice(1))]!.push(record)
+    else state.apply([record], state.revision + 1)
   }
 
+  const texts = own.map((records) => JSON.stringify(records))
   for (let index = 0; index < hosts; index++) {
     const model = index % MODELS
-    const rename = (text: string) => text.replaceAll(hostName(model), hostName(index))
+    const node = hostName(index)
     const mark = index.toString(16).padStart(8, '0')
-    for (const [key, text] of own[model]!) {
-      yield [
-        rename(key),
-        rename(text)
-          .replace(UUID, (uuid) => `${mark}${uuid.slice(8)}`)
-          .replace(`"${rackOf(model)}"`, `"${rackOf(index)}"`),
-      ]
-    }
+    const copy = texts[model]!.replaceAll(hostName(model), node)
+      .replace(UUID, (uuid) => `${mark}${uuid.slice(8)}`)
+      .replaceAll(`"${rackOf(model)}"`, `"${rackOf(index)}"`)
+
+    state.apply(JSON.parse(copy), state.revision + 1)
+
+    // An assignment has a checksum of the names, so each node starts its VMs itself.
+    const vms = range(PER_HOST).map(
+      (number) => ({ kind: 'machine', name: `${node}-${number}` }) as const,
+    )
+
+    run('TellCarriers', { carriers: staleAssignments(state, vms) })
+    run('RecordObserved', { node, observed: convergedReport(state, node) })
+  }
+
+  for (const record of recordsOf(state)) {
+    // A real cluster has long pruned the events of those starts.
+    if (record.kind === 'event' && !models.table('event').get(record.id)) continue
+
+    yield [recordKey(record.kind, record.id), RECORD_SCHEMAS.encode(record, RECORD_SCHEMAS.newest)]
+  }
+}
+
+function* recordsOf(state: ClusterState): Generator<Write> {
+  for (const kind of RECORD_KINDS) {
+    const table = state.table(kind)
+    for (const id of table.sortedIds()) yield { kind, id, value: table.get(id) } as Write
+  }
+}
+
+function createRunner(state: ClusterState): (type: Command['type'], fields: object) => void {
+  const rng = seededRng(1)
+
+  return (type, fields) => {
+    const stamp = { now: Date.now(), actor: 'user/bench', uid: rng.uuid() }
+    const { writes } = decide(state, { type, stamp, ...fields } as unknown as Command)
+    if (writes.length > 0) state.apply(writes, state.revision + 1)
   }
 }
 
@@ -86,13 +114,8 @@ function decideModels(
   volumesPerHost: number,
 ): ClusterState {
   const state = createClusterState()
-  const rng = seededRng(1)
-
-  const run = (type: Command['type'], fields: object) => {
-    const stamp = { now: Date.now(), actor: 'user/bench', uid: rng.uuid() }
-    const { writes } = decide(state, { type, stamp, ...fields } as unknown as Command)
-    if (writes.length > 0) state.apply(writes, state.revision + 1)
-  }
+  const rng = seededRng(2)
+  const run = createRunner(state)
 
   run('InitializeCluster', { clusterId, authority })
   run('SetRecordForms', {
@@ -108,7 +131,8 @@ function decideModels(
     run('EnrollNode', { node, labels: { [RACK_LABEL]: rackOf(index) }, ...join })
 
     const { cpuCount, inventory, memoryBytes } = simulateHardware(node, Date.now())
-    run('RecordHello', { hello: helloOf(node, { cpuCount, memoryBytes }), address: '127.0.0.1' })
+    const hello = helloOf(node, { capabilities: CAPABILITIES, cpuCount, memoryBytes })
+    run('RecordHello', { hello, address: '127.0.0.1' })
     run('RecordInventory', { node, sections: inventory.sections })
 
     const pool = { node, kind: 'FILE_THIN', path: '/srv/p', overcommitPercent: 1_000 }

@@ -5,6 +5,7 @@ import { messagesOf, responseToJson } from '@keelson/shared/contract'
 import { suggestion } from '@keelson/shared/errors'
 import { expandEnumNames, findFieldProblem, requestTypeOf } from '@keelson/shared/fields'
 import type { ServiceMethods, UnaryMethod } from '@keelson/shared/grpc'
+import { READS } from '../../client/index.ts'
 import { usageError } from '../../errors/index.ts'
 import { readDocument } from '../../files/index.ts'
 import { argument, defineVerb, mutationFlags, safeRetryFlags, text } from '../../verb/index.ts'
@@ -49,8 +50,9 @@ export const apiVerb = defineVerb({
     }
 
     const { field, typeName } = requestTypeOf(method.path)
-    const onlyReads = /^(Get|List)[A-Z]/.test(args.method)
-    if (dryRun && !field.dryRun && !onlyReads) throw usageError(`${args.method} has no dry run`)
+    if (dryRun && !field.dryRun && !READS.test(method.path)) {
+      throw usageError(`${args.method} has no dry run`)
+    }
 
     const path = file === '-' ? '/dev/stdin' : resolve(session.terminal.directory, file ?? '')
     const fields = file === undefined ? {} : await readDocument(path, file)
