@@ -10,7 +10,7 @@ export default defineConfig({
     // On a busy machine everything takes longer; only what hangs takes this long.
     testTimeout: 900_000,
     hookTimeout: 900_000,
-    expect: { poll: { timeout: Number(process.env.POLL ?? 300_000) } },
+    expect: { poll: { timeout: 300_000 } },
     setupFiles: ['test/suites/seed.ts', 'test/suites/default-allocator.ts'],
     env: {
       // The CLI prints local times.
