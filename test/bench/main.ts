@@ -36,6 +36,7 @@ const USUAL = [
   'storage',
   'backups',
   'restores',
+  'imports',
   'maintenance',
   'sparse-restore',
   'apps',

@@ -11,6 +11,7 @@ const SUITES: Readonly<Record<string, () => Promise<(note: Note) => Promise<void
   backups: async () => (await import('./backups.ts')).benchBackups,
   maintenance: async () => (await import('./maintenance.ts')).benchMaintenance,
   schedule: async () => (await import('./schedule.ts')).benchSchedule,
+  imports: async () => (await import('./imports.ts')).benchImports,
   restores: async () => (await import('./restores.ts')).benchRestores,
   'sparse-restore': async () => (await import('./backups.ts')).benchSparseRestore,
   console: async () => (await import('./console.ts')).benchConsole,

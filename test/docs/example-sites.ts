@@ -13,6 +13,7 @@ import { GENERATED_MARK } from './reference/page.ts'
 export const SITE_TESTS = {
   cluster: 'test/docs/examples.test.ts',
   hypervisor: 'test/docs/examples.test.ts',
+  vsphere: 'test/machines/import-vsphere.test.ts',
   guest: 'test/docs/examples.test.ts',
   launcher: 'test/docs/examples.test.ts',
   servers: 'test/docs/servers/examples.test.ts',
@@ -28,6 +29,7 @@ export type Site = keyof typeof SITE_TESTS
 
 /** Goes by a command's flags where it can, so that a new command finds its site. */
 export function siteOf({ path, values, verb }: ParsedCommand): Site {
+  if (String(values.from).startsWith('vsphere://')) return 'vsphere'
   if (path === 'vm import') return String(values.from).endsWith('.ova') ? 'cluster' : 'hypervisor'
   if (path === 'talos init') return 'talos-init'
   if (path === 'backup create' && values.app) return 'app-backups'

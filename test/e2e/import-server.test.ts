@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process'
 import { rmSync, statfsSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, beforeAll, expect, it } from 'vitest'
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
 import { runCli } from '../../cli/src/app/index.ts'
 import { createTestTerminal, type Outcome } from '../../cli/src/testing/index.ts'
 import { until } from '../programs/index.ts'
@@ -106,7 +106,7 @@ it('lists every problem that prevents the import of a running VM, and creates no
   const problems = /qm shutdown 100.*--map-network vmbr0.20=NETWORK/s
   const { code, stdout } = await run('vm import --all --dry-run')
   expect(stdout).toContain('snapshots: before')
-  expect(stdout).toMatch(problems)
+  expect(stdout).toContain('--map-network vmbr0.20=NETWORK')
   expect(code).toBe(6)
   expect((await run('vm import web-example')).stderr).toMatch(problems)
   expect((await run('vm import mail')).stderr).toContain('--source: Web.example (100)')
@@ -166,13 +166,35 @@ it('an import fails if the source disk changes during the copy, and the retry er
   defineSource(':')
   const discard = 'fallocate --punch-hole --length 2M "$PVE/local/data.raw"'
 
-  // The second map of a disk starts its verification.
-  pve.write('hook', `[ $1 != map ] || mkdir "$PVE/mapped" 2>/dev/null || ${discard}`)
+  // The first segment has been read by then, or is being read.
+  pve.write('hook', `case "$*" in ${SECOND_SEGMENT}) sleep 1; ${discard}; esac`)
 
   const line = 'vm import changed --source 200'
   expect((await run(line)).stderr).toContain('disk virtio0 has changed on the source')
-  expect((await run(line)).stderr).toContain('starts over')
+  pve.write('hook', '')
+  expect(await run(line)).toMatchObject({ code: 0, stderr: expect.stringContaining('comparing') })
   await expectCopy('changed-virtio0', 'local/data.raw')
+})
+
+it('an import from a block device, which has no time of change, is verified by a second read', async () => {
+  defineSource(':')
+
+  const device = execFileSync('losetup', ['--find', '--show', pve.path('local/data.raw')])
+    .toString()
+    .trim()
+
+  onTestFinished(() => void execFileSync('losetup', ['--detach', device]))
+  pve.write('200.conf', `memory: 64\nvirtio0: ${device}\n`)
+  await ok('vm import block --source 200 --warm')
+
+  // The second map of a disk starts its verification.
+  const write = `dd if=/dev/urandom of=${device} bs=4k count=1 conv=fsync status=none`
+  pve.write('hook', `[ $1 != map ] || mkdir "$PVE/mapped" 2>/dev/null || ${write}`)
+  expect((await run('vm import block --source 200')).stderr).toContain('has changed on the source')
+
+  pve.write('hook', '')
+  expect(await ok('vm import block --source 200')).toContain('imported, 64 KiB of data sent')
+  await expectCopy('block-virtio0', 'local/data.raw')
 })
 
 it('an import does not finish if the source VM was started meanwhile, and the partly imported VM can then be deleted', async () => {

@@ -99,6 +99,7 @@ export const QUESTIONS: Readonly<Record<string, object | ((answers: Answers) => 
   WhatIf: { steps: [{ failNode: 'sim-a-01' }], full: true },
   VerifyGuarantees: { guarantees: domains, full: true },
   CheckReboot: { name: 'sim-a-01' },
+  PlanImports: { imports: [{ name: 'web' }] },
   PlanMaintenance: { names: ['sim-a-01', 'sim-b-01'] },
 
   UpdateNode: { name: 'sim-a-01', setLabels: { a: 'b' }, schedulable: false, dryRun },
@@ -182,6 +183,7 @@ export const QUESTIONS: Readonly<Record<string, object | ((answers: Answers) => 
     spec: { ...machine, runPolicy: 'RUN_POLICY_HALTED' },
     dryRun,
   },
+  HashImportRange: { name: 'web', session: 'none' },
   WriteImportChunk: { name: 'web', session: 'none' },
   RecordImportProgress: { name: 'web', session: 'none' },
   ReinstallVirtualMachine: { name: 'mail', image: 'base', keepVolume: true, dryRun },

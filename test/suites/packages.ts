@@ -18,6 +18,7 @@ type Tool = readonly [tool: string, debianPackage: string, users: readonly strin
 const AGENTS = ['agent', 'shared/src/exec', 'test/']
 const BACKUPS = ['test/backups', 'test/bench/backups']
 const BACKUP_FILES = ['test/machines/backup-files']
+const IMPORTS = 'test/machines/import'
 const FILE_SYSTEMS = ['agent', 'coordinator/src/store', 'test/kubernetes', ...BACKUPS]
 /** Tests that boot guests. */
 const GUESTS = ['agent/src/vms', 'test/machines', 'test/bench/machines']
@@ -82,7 +83,7 @@ const COMMON_TOOLS: readonly Tool[] = [
   [
     'sshd',
     'openssh-server',
-    ['cli/src/servers', 'shared/src/exec', EXAMPLES, 'test/e2e', 'test/lab'],
+    ['cli/src/servers', 'shared/src/exec', EXAMPLES, 'test/e2e', 'test/lab', IMPORTS],
   ],
   ['sudo', 'sudo', ['cli/src/servers']],
   ['ss', 'iproute2', ['cli/src/servers']],

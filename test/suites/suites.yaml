@@ -26,7 +26,7 @@
   real: libvirt, QEMU
   simulated: DRBD
   versions: [libvirt-daemon, qemu-system-x86]
-  leavesOut: Windows, PCI passthrough, huge pages, multiple NUMA nodes, VMware exports
+  leavesOut: Windows, PCI passthrough, huge pages, multiple NUMA nodes, real vSphere and its exports
 
 - integration: Networks
   suites: ["lab: private-dns", switches]

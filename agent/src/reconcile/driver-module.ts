@@ -73,6 +73,8 @@ export interface ImportedChunk {
   readonly offsetBytes: number
   readonly lengthBytes: number
   readonly extents: readonly { readonly offsetBytes: number; readonly data: Uint8Array }[]
+  /** The range is to be hashed, and not written. */
+  readonly isHashedOnly?: boolean
 }
 
 /** A chunk that is not written, and has no error, came before its volume was writable. */
@@ -80,6 +82,7 @@ export interface ImportedChunkResult {
   readonly id: string
   readonly written: boolean
   readonly error: string
+  readonly hashes?: string[]
 }
 
 export interface SimulatedNode {

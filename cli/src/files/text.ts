@@ -53,3 +53,12 @@ export async function readBytes(
     `${shown} is too large: ${formatSize(size)}, the limit is ${formatSize(limitBytes)}`,
   )
 }
+
+/** The only line of a file, such as a password. */
+export async function readLine(directory: string, path: string): Promise<string> {
+  const lines = (await readTextIn(directory, path))
+    .split(/\r\n?|\n/)
+    .filter((line) => line.trim() !== '')
+  if (lines.length !== 1) throw usageError(`${path} must contain exactly one line`)
+  return lines[0]!
+}

@@ -174,7 +174,7 @@ function fillVerb(command: Command, verb: Verb, open: () => Session): void {
 
     const session = open()
     // Checked first, so that nothing is changed by a command whose result cannot be printed.
-    if (session.format === 'csv' && (verb.name !== 'list' || flags.watch)) {
+    if (session.format === 'csv' && (!(verb.name === 'list' || verb.printsCsv) || flags.watch)) {
       throw usageError('-o csv works only with list commands, and not with --watch')
     }
 

@@ -36,6 +36,8 @@ export interface Verb<A extends Arguments = Arguments, F extends Flags = Flags> 
   readonly flags?: F
   /** Command lines without the leading "keelson". */
   readonly examples: readonly string[]
+  /** It accepts `-o csv`, as every list command does. */
+  readonly printsCsv?: boolean
   /** Raises KeelsonError. */
   run(invocation: Invocation<A, F>): Promise<void>
 }

@@ -67,6 +67,7 @@ export {
   type CapacityQuery,
   checkGuarantee,
   createFlavorCounter,
+  newNodes,
   placedRules,
   simulateSteps,
   withImpacts,

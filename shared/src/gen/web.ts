@@ -457,6 +457,16 @@ export const writeImportChunk: Method<{ readonly name?: string; readonly session
   answer: () => WriteImportChunkResponseShape,
 }
 
+export const hashImportRange: Method<{ readonly name?: string; readonly session?: string; readonly disk?: string; readonly offsetBytes?: number; readonly lengthBytes?: number }, HashImportRangeResponse> = {
+  path: '/keelson.v1.VirtualMachineService/HashImportRange',
+  answer: () => HashImportRangeResponseShape,
+}
+
+export const planImports: Method<{ readonly imports?: readonly object[]; readonly startEach?: boolean }, PlanImportsResponse> = {
+  path: '/keelson.v1.VirtualMachineService/PlanImports',
+  answer: () => PlanImportsResponseShape,
+}
+
 export const recordImportProgress: Method<{ readonly name?: string; readonly session?: string; readonly disks?: readonly object[]; readonly complete?: boolean }, RecordImportProgressResponse> = {
   path: '/keelson.v1.VirtualMachineService/RecordImportProgress',
   answer: () => RecordImportProgressResponseShape,
@@ -1909,6 +1919,18 @@ export interface ImportVirtualMachineResponse {
 export interface WriteImportChunkResponse {
   readonly written: boolean
   readonly message: string
+}
+
+export interface HashImportRangeResponse {
+  readonly hashes: readonly string[]
+  readonly message: string
+}
+
+export interface PlanImportsResponse {
+  readonly imports: readonly model.PlannedImport[]
+  readonly brokenGuarantee: string
+  readonly toFit?: model.AddedNodes
+  readonly toKeepReserve?: model.AddedNodes
 }
 
 export interface RecordImportProgressResponse {
@@ -4759,6 +4781,29 @@ const ImportProgressShape: Shape = {
 const WriteImportChunkResponseShape: Shape = {
   written: false,
   message: '',
+}
+
+const HashImportRangeResponseShape: Shape = {
+  hashes: [''],
+  message: '',
+}
+
+const PlanImportsResponseShape: Shape = {
+  imports: [() => PlannedImportShape],
+  brokenGuarantee: '',
+  toFit: { maybe: () => AddedNodesShape },
+  toKeepReserve: { maybe: () => AddedNodesShape },
+}
+
+const PlannedImportShape: Shape = {
+  name: '',
+  node: '',
+  problem: '',
+  runsOut: '',
+}
+
+const AddedNodesShape: Shape = {
+  like: [''],
 }
 
 const RecordImportProgressResponseShape: Shape = {

@@ -104,3 +104,6 @@ function checkTerm(syntax: RegExp, text: string, term: string): string {
 
   return text
 }
+
+/** Identifies the source of an imported VM, and tells the VM of an earlier run from a namesake. */
+export const IMPORT_SOURCE_LABEL = 'import-source'

@@ -6,7 +6,12 @@ export const IMPORT_CHUNK = {
   alignmentBytes: 4096,
   maxDataBytes: 2 ** 21,
   maxLengthBytes: 2 ** 26,
+  /** A range is hashed in pieces of this size. */
+  pieceBytes: 2 ** 20,
 } as const
+
+/** Of a node that can hash the volumes of its imports. */
+export const IMPORT_HASH_CAPABILITY = 'volumeImportHash'
 
 /** The item "volumeImport" has its volume's UID. It is Absent once the last write has ended. */
 export const volumeImport = {

@@ -130,12 +130,15 @@ export function createGrpcTransport(options: GrpcTransportOptions): GrpcTranspor
     async pollImport(result, signal) {
       const way = channelFor(await credentials.source(signal))
       const options = { signal, timeoutMs: 60_000 }
-      const { write } = await callUnary(way, AgentServiceService.pollImport, { result }, options)
-      if (!write?.chunk) return undefined
+      const poll = { result: result && { hashes: [], ...result } }
+      const { write } = await callUnary(way, AgentServiceService.pollImport, poll, options)
+      const range = write?.chunk ?? write?.hashedRange
+      if (!write || !range) return undefined
 
-      const { extents, lengthBytes, offsetBytes } = write.chunk
+      const { extents, lengthBytes, offsetBytes } = range
       return {
         id: write.id,
+        isHashedOnly: !write.chunk,
         volumeUid: write.volumeUid,
         offsetBytes: Number(offsetBytes),
         lengthBytes: Number(lengthBytes),

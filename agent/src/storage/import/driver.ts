@@ -3,7 +3,7 @@
  * state names are written, so a late chunk cannot reach the disk of a guest.
  */
 import { errorChain } from '@keelson/shared/errors'
-import { IMPORT_CHUNK } from '@keelson/shared/node-items'
+import { IMPORT_CHUNK, IMPORT_HASH_CAPABILITY } from '@keelson/shared/node-items'
 import { sleep } from '@keelson/shared/runtime'
 import type {
   DriverContext,
@@ -13,6 +13,7 @@ import type {
   NodeDriverDeps,
 } from '../../reconcile/index.ts'
 import { alignedBuffer, type BlockDevice, openBlockDevice } from '../transfer/index.ts'
+import { hashRange } from './hash.ts'
 import { writeChunk } from './write.ts'
 
 /** Chunks in flight, for all imports of the node together. */
@@ -73,7 +74,12 @@ export function createImportDriver(
 
     const volume = acquireVolume(volumeUid, path)
     try {
-      await writeChunk(await volume.device, chunk, buffer)
+      const device = await volume.device
+      if (chunk.isHashedOnly) {
+        return { id, written: false, error: '', hashes: await hashRange(device, chunk, buffer) }
+      }
+
+      await writeChunk(device, chunk, buffer)
       return { id, written: true, error: '' }
     } catch (error) {
       log.warn({ path, err: error }, 'cannot write an imported chunk')
@@ -104,7 +110,7 @@ export function createImportDriver(
   return {
     mode: 'Item',
     kind: 'volumeImport',
-    capabilities: () => ['volumeImport'],
+    capabilities: () => ['volumeImport', IMPORT_HASH_CAPABILITY],
     accept(items) {
       const present = [...items.values()].filter(({ desired }) => desired.intent === 'Present')
       writableUids = new Set(present.map(({ desired }) => desired.uid))

@@ -7,7 +7,7 @@ import { NotificationFormat, type NotificationTargetSpec } from '@keelson/shared
 import { errorChain } from '@keelson/shared/errors'
 import { parseDuration } from '@keelson/shared/model'
 import { usageError } from '../../errors/index.ts'
-import { readTextIn } from '../../files/index.ts'
+import { readLine } from '../../files/index.ts'
 import {
   type Arguments,
   choice,
@@ -148,14 +148,6 @@ async function readSigningKey(
   }
 
   return `whsec_${randomBytes(32).toString('base64')}`
-}
-
-async function readLine(directory: string, path: string): Promise<string> {
-  const lines = (await readTextIn(directory, path))
-    .split(/\r\n?|\n/)
-    .filter((line) => line.trim() !== '')
-  if (lines.length !== 1) throw usageError(`${path} must contain exactly one line`)
-  return lines[0]!
 }
 
 /** Writes a generated key to the file of `--save-key`, if the flag is given. */

@@ -15,6 +15,7 @@ const UNRECORDED: ReadonlySet<string> = new Set([
   'TracePackets',
   'WriteConsole',
   'WriteImportChunk',
+  'HashImportRange',
 ])
 
 const LAYER_REPORTS = /\/(Report\w+|GrantQuota)$/

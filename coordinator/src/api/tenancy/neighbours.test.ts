@@ -387,6 +387,7 @@ const QUESTIONS: Readonly<Record<string, About>> = {
     { name: machine, spec: vmOn(volume), dryRun },
     { name: 'new', tenant, spec: { compute: COMPUTE, runPolicy: 'RUN_POLICY_HALTED' }, dryRun },
   ],
+  HashImportRange: ({ machine }) => [{ name: machine, disk: 'root' }],
   WriteImportChunk: ({ machine }) => [{ name: machine, disk: 'root' }],
   RecordImportProgress: ({ machine }) => [{ name: machine, complete: true }],
   ExportVolume: ({ volume }) => [{ name: volume }],

@@ -1,6 +1,6 @@
 /** Hands the chunks of imports from clients to nodes, and limits how many are in memory. */
 import { randomUUID } from 'node:crypto'
-import type { ImportChunk, ImportWrite, ImportWriteResult } from '@keelson/shared/api'
+import type { ImportWrite, ImportWriteResult } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
 import type { Clock } from '@keelson/shared/runtime'
 import { createPollRelay } from '../../nodes/relay/index.ts'
@@ -10,7 +10,7 @@ export interface ImportRelay {
   /** Undefined if the node has not answered in time. */
   send(
     target: { readonly node: string; readonly uid: string },
-    chunk: ImportChunk,
+    work: Pick<ImportWrite, 'chunk'> | Pick<ImportWrite, 'hashedRange'>,
     signal: AbortSignal,
   ): Promise<ImportWriteResult | undefined>
   /** The node's next chunk; undefined if none has come for a while. */
@@ -30,7 +30,7 @@ export function createImportRelay(clock: Clock): ImportRelay {
   )
 
   return {
-    async send({ node, uid }, chunk, signal) {
+    async send({ node, uid }, work, signal) {
       if (unanswered().filter(({ volumeUid }) => volumeUid === uid).length >= MAX_WRITES_PER_DISK) {
         throw new KeelsonError(
           'RESOURCE_EXHAUSTED',
@@ -38,7 +38,8 @@ export function createImportRelay(clock: Clock): ImportRelay {
         )
       }
 
-      return send(node, { id: randomUUID(), volumeUid: uid, chunk }, signal)
+      const write = { chunk: undefined, hashedRange: undefined, ...work }
+      return send(node, { id: randomUUID(), volumeUid: uid, ...write }, signal)
     },
     take,
     answer,

@@ -2,13 +2,15 @@
 import type {
   AgentServiceService,
   ImportChunk,
+  ImportWriteResult,
   VirtualMachineServiceService,
+  WriteImportChunkRequest,
 } from '@keelson/shared/api'
 import { int64, placementReportCodec } from '@keelson/shared/codec'
 import { KeelsonError } from '@keelson/shared/errors'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
 import { formatSize } from '@keelson/shared/model'
-import { IMPORT_CHUNK } from '@keelson/shared/node-items'
+import { IMPORT_CHUNK, IMPORT_HASH_CAPABILITY } from '@keelson/shared/node-items'
 import type { Clock } from '@keelson/shared/runtime'
 import {
   findImport,
@@ -23,8 +25,8 @@ import { requireAgentCaller, requireWriteAccess } from '../authorization.ts'
 import { authorizeMutation } from '../mutation.ts'
 import { presentCommitted } from '../resource.ts'
 import type { CurrentTerm } from '../term.ts'
+import { importCreation, importPlanHandlers } from './import-plan.ts'
 import { createImportRelay, type ImportRelay } from './import-relay.ts'
-import { creation } from './virtual-machines.ts'
 
 interface ImportApiOptions {
   readonly current: CurrentTerm
@@ -43,12 +45,42 @@ export function vmImportHandlers({
   clock,
   current,
 }: ImportApiOptions): ServiceHandlers<typeof VirtualMachineServiceService> {
+  /** The message says what to wait for, in case the node has not done the work. */
+  async function askNode(
+    { disk, name, session }: Omit<WriteImportChunkRequest, 'chunk'>,
+    work: Parameters<ImportRelay['send']>[1],
+    signal: AbortSignal,
+  ): Promise<{ readonly message: string; readonly result?: ImportWriteResult | undefined }> {
+    const { pipeline } = current()
+    const vm = findImport(pipeline.state, name, session)
+    const target = findImportedDisk(vm, disk)
+    checkChunk('chunk' in work ? work.chunk : work.hashedRange, target.sizeBytes)
+
+    const { stage } = vm.diskImport
+    if (stage === 'Closing') {
+      throw new KeelsonError('FAILED_PRECONDITION', `the copy of VM "${name}" is complete`)
+    }
+
+    if (stage === 'Preparing') return { message: 'waiting for the new volumes' }
+
+    const result = isOnline(pipeline.state, target.node)
+      ? await relayOf(pipeline, clock).send(target, work, signal)
+      : undefined
+    if (result?.error) {
+      throw new KeelsonError(
+        'FAILED_PRECONDITION',
+        `cannot write volume "${target.volume}": ${result.error}`,
+        { details: ['check the free space and the disks of its pool'] },
+      )
+    }
+
+    return { message: `waiting for node ${target.node}`, result }
+  }
+
   return {
     async importVirtualMachine(request, context) {
       const { actor, term } = authorizeMutation(current, context)
-      // An imported guest is already configured, and may still have its old addresses.
-      const noDefaults = { noDefaultNetwork: true, noDefaultCloudInit: true, noSavedKeys: true }
-      const command = creation(term, actor, { ...request, ...noDefaults })
+      const command = importCreation(term, actor, request)
       const committed = await term.pipeline.submit({ ...command, type: 'ImportVirtualMachine' })
       const { operation = '', report } = committed.outcome
       const { disks = [], session = '' } =
@@ -67,34 +99,30 @@ export function vmImportHandlers({
       }
     },
 
-    async writeImportChunk({ chunk, disk, name, session }, context) {
+    async writeImportChunk({ chunk, ...request }, context) {
       requireWriteAccess(context)
-      const { pipeline } = current()
-      const vm = findImport(pipeline.state, name, session)
-      const target = findImportedDisk(vm, disk)
-      checkChunk(chunk, target.sizeBytes)
 
-      const { stage } = vm.diskImport
-      if (stage === 'Closing') {
-        throw new KeelsonError('FAILED_PRECONDITION', `the copy of VM "${name}" is complete`)
-      }
-
-      if (stage === 'Preparing') return { written: false, message: 'waiting for the new volumes' }
-
-      const result = isOnline(pipeline.state, target.node)
-        ? await relayOf(pipeline, clock).send(target, chunk, context.signal)
-        : undefined
-      if (result?.error) {
-        throw new KeelsonError(
-          'FAILED_PRECONDITION',
-          `cannot write volume "${target.volume}": ${result.error}`,
-          { details: ['check the free space and the disks of its pool'] },
-        )
-      }
-
-      const written = result?.written ?? false
-      return { written, message: written ? '' : `waiting for node ${target.node}` }
+      const { message, result } = await askNode(request, { chunk }, context.signal)
+      return { written: result?.written ?? false, message: result?.written ? '' : message }
     },
+
+    async hashImportRange({ lengthBytes, offsetBytes, ...request }, context) {
+      requireWriteAccess(context)
+
+      const { state } = current().pipeline
+      const vm = findImport(state, request.name, request.session)
+      const node = state.nodes.get(findImportedDisk(vm, request.disk).node)
+      if (!node?.status.capabilities.includes(IMPORT_HASH_CAPABILITY)) {
+        return { hashes: [], message: '' }
+      }
+
+      const hashedRange = { offsetBytes, lengthBytes, extents: [] }
+      const { message, result } = await askNode(request, { hashedRange }, context.signal)
+      const hashes = result?.hashes ?? []
+      return { hashes, message: hashes.length > 0 ? '' : message }
+    },
+
+    ...importPlanHandlers(current),
 
     async recordImportProgress({ complete, disks, name, session }, context) {
       const { submit } = authorizeMutation(current, context)

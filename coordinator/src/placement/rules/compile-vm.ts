@@ -4,6 +4,7 @@
  */
 import {
   type GuaranteeMode,
+  IMPORT_SOURCE_LABEL,
   needsLocalReplica,
   type VirtualMachineDemand,
 } from '@keelson/shared/model'
@@ -148,7 +149,9 @@ export function compileVm(
   )
 
   // Breaks ties between nodes of equal cost: it is the node row at which the search starts to scan.
-  const seed = seedFromUid(uid) % Math.max(1, fleet.nodeCount)
+  // An imported VM has no UID yet when its estate is planned, and must go where that plan said.
+  const tieBreaker = subject.labels?.[IMPORT_SOURCE_LABEL] ?? uid
+  const seed = seedFromUid(tieBreaker) % Math.max(1, fleet.nodeCount)
   const amountsWithBandwidth =
     bandwidth.length === 0
       ? amounts

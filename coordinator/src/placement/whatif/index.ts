@@ -3,4 +3,5 @@
 export * from './flavor-capacity.ts'
 export * from './model-from-state.ts'
 export { createPoolFinder } from './pool-finder.ts'
+export { newNodes } from './profiles.ts'
 export * from './simulate.ts'

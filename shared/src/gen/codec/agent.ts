@@ -25,12 +25,14 @@ export const importWriteCodec = to.record<pb.ImportWrite, model.ImportWrite>({
   id: to.text,
   volumeUid: to.text,
   chunk: to.required(importChunkCodec),
+  hashedRange: to.required(importChunkCodec),
 })
 
 export const importWriteResultCodec = to.record<pb.ImportWriteResult, model.ImportWriteResult>({
   id: to.text,
   written: to.bool,
   error: to.text,
+  hashes: to.texts,
 })
 
 export const stateFileMessageCodec = to.record<pb.StateFileMessage, model.StateFileMessage>({

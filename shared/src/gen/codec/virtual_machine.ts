@@ -185,6 +185,17 @@ export const virtualMachineCodec = to.record<pb.VirtualMachine, model.VirtualMac
   status: to.required(virtualMachineStatusCodec),
 })
 
+export const plannedImportCodec = to.record<pb.PlannedImport, model.PlannedImport>({
+  name: to.text,
+  node: to.text,
+  problem: to.text,
+  runsOut: to.text,
+})
+
+export const addedNodesCodec = to.record<pb.AddedNodes, model.AddedNodes>({
+  like: to.texts,
+})
+
 export const vmEngineStatusCodec = to.record<pb.VmEngineStatus, model.VmEngineStatus>({
   setting: to.text,
   kubevirtInstalled: to.bool,

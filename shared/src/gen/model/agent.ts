@@ -31,6 +31,8 @@ export interface ImportWrite {
   readonly volumeUid: string
   /** The range and its data. */
   readonly chunk: ImportChunk
+  /** Instead of a chunk: a range to hash, without extents. */
+  readonly hashedRange: ImportChunk
 }
 
 /** The result of a write. */
@@ -41,6 +43,8 @@ export interface ImportWriteResult {
   readonly written: boolean
   /** Why the write failed; empty if it succeeded, or if the volume is not writable yet. */
   readonly error: string
+  /** For a range to hash: the SHA-256 of each MiB, in hexadecimal. */
+  readonly hashes: readonly string[]
 }
 
 /** A request or answer, as shared/src/restic/relayed-files.ts defines them. */

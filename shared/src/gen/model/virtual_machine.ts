@@ -371,6 +371,27 @@ export interface VirtualMachine {
   readonly status: VirtualMachineStatus
 }
 
+/** One VM of a plan. */
+export interface PlannedImport {
+  /** Name of the VM. */
+  readonly name: string
+  /** Where it would run; empty if it would not. */
+  readonly node: string
+  /** Why it cannot be created or started. */
+  readonly problem: string
+  /**
+   * The placement filter that the last candidates failed, such as "memory" or "space"; empty unless
+   * the problem is one of placement.
+   */
+  readonly runsOut: string
+}
+
+/** Nodes that a cluster lacks. */
+export interface AddedNodes {
+  /** For each, the name of the present node that it equals; empty if none is needed. */
+  readonly like: readonly string[]
+}
+
 /** Which engine runs VMs, and why. */
 export interface VmEngineStatus {
   /** "libvirt", "KubeVirt", or "auto": KubeVirt if it is installed, otherwise libvirt. */

@@ -8,7 +8,8 @@ export interface ImportProgress {
   readonly copiedBytes: number
   /**
    * The client's checksum of that part, at most 128 characters. A client that resumes compares it
-   * with the source.
+   * with the source. Empty for data that was read from a running VM. Once all disks are copied that
+   * way, the import waits for its cutover without a time limit.
    */
   readonly checksum: string
 }

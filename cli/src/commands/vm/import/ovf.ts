@@ -3,6 +3,7 @@ import type { XmlElement } from '@rgrove/parse-xml'
 import { type Drive, drivesInBootOrder } from './boot-order.ts'
 import { type Device, deploymentOptions, devicesOfOption, readDevices } from './devices.ts'
 import { leftOut, omissionsOf } from './omissions.ts'
+import { uuidSeenByGuest } from './vmware-uuid.ts'
 import {
   attribute,
   field,
@@ -191,15 +192,7 @@ function firmwareOf(system: XmlElement): OvfSystem['firmware'] {
   return isSecure ? 'uefi-secure-boot' : 'uefi'
 }
 
-/** VMware exports it only on request, and in the SMBIOS byte order, which reverses three groups. */
+/** VMware exports it only on request. */
 function smbiosUuidOf(system: XmlElement): string | undefined {
-  const digits = settingsOf(system).get('uuid')?.replace(/[ -]/g, '') ?? ''
-  if (!/^[\da-f]{32}$/.test(digits)) return undefined
-
-  const [, ...groups] = /(.{8})(.{4})(.{4})(.{4})(.*)/.exec(digits)!
-  return groups
-    .map((group, index) =>
-      index < 3 ? Buffer.from(group, 'hex').reverse().toString('hex') : group,
-    )
-    .join('-')
+  return uuidSeenByGuest(settingsOf(system).get('uuid') ?? '')
 }

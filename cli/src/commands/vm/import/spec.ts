@@ -8,6 +8,7 @@ import {
   VirtualMachineSpec,
   VolumeSpec,
 } from '@keelson/shared/api'
+import { parseBitRate } from '@keelson/shared/bit-rate'
 import { copyFields } from '@keelson/shared/copies'
 import { alignUp, checkScopedName } from '@keelson/shared/model'
 import { usageError } from '../../../errors/index.ts'
@@ -24,6 +25,7 @@ import {
   text,
   texts,
   toggle,
+  valueFlag,
   wholeNumber,
 } from '../../../verb/index.ts'
 import { cloudInitFlags } from '../../cloud-init/index.ts'
@@ -39,15 +41,15 @@ import type { Ova } from './ova.ts'
 /** The flags of `vm import`. */
 export const importFlags = {
   from: required(
-    text('source', 'OVA file, or a Proxmox or libvirt server as ssh://root@HOST', {
+    text('source', 'OVA file, vsphere://USER@HOST, or ssh://root@HOST for Proxmox or libvirt', {
       complete: 'file',
     }),
   ),
-  source: text('vm', "name, VMID or UUID of the VM on the server (default: the new VM's name)"),
+  source: text('vm', "name or ID of the VM on the server (default: the new VM's name)"),
   all: toggle('import all VMs of the server under their own names'),
   mapNetwork: repeated(
     'bridge[.vlan]=network',
-    'network for the interfaces on a bridge of the server, or "none"; may be repeated',
+    'network for the interfaces on a bridge or port group, or "none"; may be repeated',
     parseNetworkMapping,
   ),
   skipDisk: texts(
@@ -57,7 +59,20 @@ export const importFlags = {
   resetTpm: toggle("give the VM an empty TPM instead of the server's TPM state"),
   newUuid: toggle("give the VM a new SMBIOS UUID instead of the source's, as for a template"),
   allowUnbootable: toggle('import a VM even if it cannot boot'),
+  warm: toggle('copy the disks while the VM runs, so that the cutover sends only the changes'),
+  waitForShutdown: toggle('wait until the source VM is shut down, and then import it'),
+  linkSpeed: valueFlag(
+    'rate',
+    'speed of the link to the source, for the downtime in a dry run (default: 1Gbit)',
+    parseBitRate,
+  ),
   ...sshLoginFlags,
+  passwordFile: text('file', 'file with the vSphere password (default: ask)', { complete: 'file' }),
+  fingerprint: text(
+    'fingerprint',
+    "SHA-256 fingerprint of vSphere's certificate (default: the system's CAs, or ask)",
+  ),
+  readTwice: toggle('verify the disks by downloading them from vSphere again'),
   deploymentOption: text('id', "deployment option of the OVA (default: the OVA's default)"),
   cpu: wholeNumber('count', 'number of vCPUs (default: from the source)', [1, 1024]),
   memory: memoryFlag('memory size (default: from the source)'),

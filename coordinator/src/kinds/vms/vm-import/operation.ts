@@ -88,6 +88,11 @@ function waitingFor(state: StateView, vm: ImportingVm): readonly Wait[] {
     return [...volumes.flatMap((volume) => replicaWaits(state, volume)), ...writerWaits]
   }
 
+  if (awaitsCutover(vm)) {
+    const remedy = 'shut the source VM down, and repeat its "keelson vm import" without --warm'
+    return [{ reason: 'the cutover', remedy, expectedMs: Infinity }, ...writerWaits]
+  }
+
   const clientWait: Wait = {
     reason: 'the client to send the disks',
     remedy: 'if it was interrupted, repeat its "keelson vm import"',
@@ -97,6 +102,13 @@ function waitingFor(state: StateView, vm: ImportingVm): readonly Wait[] {
   }
 
   return [clientWait, ...writerWaits]
+}
+
+/** Whether a warm pass has copied all disks, which leaves them without a checksum. */
+function awaitsCutover({ diskImport: { disks } }: ImportingVm): boolean {
+  return disks.every(
+    ({ checksum, copiedBytes, sizeBytes }) => copiedBytes === sizeBytes && !checksum,
+  )
 }
 
 /** Fails the import when it loses a node, unless that node was deleted and writes no disk. */
@@ -180,11 +192,11 @@ function advance(draft: Draft, vm: ImportingVm, { meta }: Operation): void {
   }
 
   const attachProblems = disks.map((disk) => tryAttach(draft, disk))
-  const message =
-    attachProblems.find(Boolean) ??
-    `copied ${formatSize(sumOverDisks(vm, 'copiedBytes'))} of ${formatSize(sumOverDisks(vm, 'sizeBytes'))}`
+  const progress = awaitsCutover(vm)
+    ? 'copied while the source runs; waiting for the cutover'
+    : `copied ${formatSize(sumOverDisks(vm, 'copiedBytes'))} of ${formatSize(sumOverDisks(vm, 'sizeBytes'))}`
 
-  recordProgress(draft, meta.name, { message })
+  recordProgress(draft, meta.name, { message: attachProblems.find(Boolean) ?? progress })
 }
 
 /**

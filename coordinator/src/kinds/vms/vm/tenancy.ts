@@ -13,6 +13,9 @@ export const tenancy: Tenancy = {
     ProtectVirtualMachine: 'change',
     ImportVirtualMachine: 'create',
     WriteImportChunk: 'change',
+    HashImportRange: 'change',
+    // The plan shows the capacity of the whole cluster.
+    PlanImports: 'closed',
     RecordImportProgress: 'change',
     ReinstallVirtualMachine: 'change',
     RescueVirtualMachine: 'change',
@@ -36,6 +39,7 @@ export const tenancy: Tenancy = {
     ProtectVirtualMachineRequest: { name: 'own' },
     ImportVirtualMachineRequest: { name: 'new' },
     WriteImportChunkRequest: { name: 'own' },
+    HashImportRangeRequest: { name: 'own' },
     RecordImportProgressRequest: { name: 'own' },
     MoveVirtualMachineRequest: { name: 'own' },
     ReportVirtualMachineRequest: { name: 'own' },

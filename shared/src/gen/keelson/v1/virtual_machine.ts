@@ -41,6 +41,8 @@ import {
 } from "./placement_demand.ts";
 import { PlacementReport } from "./placement_report.ts";
 import {
+  HashImportRangeRequest,
+  HashImportRangeResponse,
   ImportProgress,
   RecordImportProgressRequest,
   RecordImportProgressResponse,
@@ -992,6 +994,52 @@ export interface ImportVirtualMachineResponse {
   session: string;
   /** The disks to write, including one with the bus FIRMWARE that the coordinator has added. */
   disks: ImportProgress[];
+}
+
+/** VMs to place together. */
+export interface PlanImportsRequest {
+  /** In the order of their imports. A VM that exists is only started, and needs no spec. */
+  imports: ImportVirtualMachineRequest[];
+  /** Each VM starts right after its import, and not after the last one. */
+  startEach: boolean;
+}
+
+/** Whether the VMs fit. */
+export interface PlanImportsResponse {
+  /** One per VM, in the request order. */
+  imports: PlannedImport[];
+  /**
+   * Why the placed VMs would not survive the loss of a node, or what else a policy guarantees; empty
+   * if they would.
+   */
+  brokenGuarantee: string;
+  /** What it takes to place all VMs that lack only capacity. Absent if 64 more nodes would not do. */
+  toFit?:
+    | AddedNodes
+    | undefined;
+  /** The same with an enforced N+1 guarantee, so that none is broken. */
+  toKeepReserve?: AddedNodes | undefined;
+}
+
+/** One VM of a plan. */
+export interface PlannedImport {
+  /** Name of the VM. */
+  name: string;
+  /** Where it would run; empty if it would not. */
+  node: string;
+  /** Why it cannot be created or started. */
+  problem: string;
+  /**
+   * The placement filter that the last candidates failed, such as "memory" or "space"; empty unless
+   * the problem is one of placement.
+   */
+  runsOut: string;
+}
+
+/** Nodes that a cluster lacks. */
+export interface AddedNodes {
+  /** For each, the name of the present node that it equals; empty if none is needed. */
+  like: string[];
 }
 
 /** VMs to create. */
@@ -5654,6 +5702,420 @@ export const ImportVirtualMachineResponse: MessageFns<ImportVirtualMachineRespon
     message.operation = object.operation ?? "";
     message.session = object.session ?? "";
     message.disks = object.disks?.map((e) => ImportProgress.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBasePlanImportsRequest(): PlanImportsRequest {
+  return { imports: [], startEach: false };
+}
+
+export const PlanImportsRequest: MessageFns<PlanImportsRequest> = {
+  encode(message: PlanImportsRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.imports) {
+      ImportVirtualMachineRequest.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message.startEach !== false) {
+      writer.uint32(16).bool(message.startEach);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): PlanImportsRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBasePlanImportsRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.imports.push(ImportVirtualMachineRequest.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.startEach = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): PlanImportsRequest {
+    return {
+      imports: globalThis.Array.isArray(object?.imports)
+        ? object.imports.map((e: any) => ImportVirtualMachineRequest.fromJSON(e))
+        : [],
+      startEach: isSet(object.startEach)
+        ? globalThis.Boolean(object.startEach)
+        : isSet(object.start_each)
+        ? globalThis.Boolean(object.start_each)
+        : false,
+    };
+  },
+
+  toJSON(message: PlanImportsRequest): unknown {
+    const obj: any = {};
+    if (message.imports?.length) {
+      obj.imports = message.imports.map((e) => ImportVirtualMachineRequest.toJSON(e));
+    }
+    if (message.startEach !== false) {
+      obj.startEach = message.startEach;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<PlanImportsRequest>, I>>(base?: I): PlanImportsRequest {
+    return PlanImportsRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<PlanImportsRequest>, I>>(object: I): PlanImportsRequest {
+    const message = createBasePlanImportsRequest();
+    message.imports = object.imports?.map((e) => ImportVirtualMachineRequest.fromPartial(e)) || [];
+    message.startEach = object.startEach ?? false;
+    return message;
+  },
+};
+
+function createBasePlanImportsResponse(): PlanImportsResponse {
+  return { imports: [], brokenGuarantee: "", toFit: undefined, toKeepReserve: undefined };
+}
+
+export const PlanImportsResponse: MessageFns<PlanImportsResponse> = {
+  encode(message: PlanImportsResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.imports) {
+      PlannedImport.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message.brokenGuarantee !== "") {
+      writer.uint32(18).string(message.brokenGuarantee);
+    }
+    if (message.toFit !== undefined) {
+      AddedNodes.encode(message.toFit, writer.uint32(26).fork()).join();
+    }
+    if (message.toKeepReserve !== undefined) {
+      AddedNodes.encode(message.toKeepReserve, writer.uint32(34).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): PlanImportsResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBasePlanImportsResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.imports.push(PlannedImport.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.brokenGuarantee = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.toFit = AddedNodes.decode(reader, reader.uint32());
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.toKeepReserve = AddedNodes.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): PlanImportsResponse {
+    return {
+      imports: globalThis.Array.isArray(object?.imports)
+        ? object.imports.map((e: any) => PlannedImport.fromJSON(e))
+        : [],
+      brokenGuarantee: isSet(object.brokenGuarantee)
+        ? globalThis.String(object.brokenGuarantee)
+        : isSet(object.broken_guarantee)
+        ? globalThis.String(object.broken_guarantee)
+        : "",
+      toFit: isSet(object.toFit)
+        ? AddedNodes.fromJSON(object.toFit)
+        : isSet(object.to_fit)
+        ? AddedNodes.fromJSON(object.to_fit)
+        : undefined,
+      toKeepReserve: isSet(object.toKeepReserve)
+        ? AddedNodes.fromJSON(object.toKeepReserve)
+        : isSet(object.to_keep_reserve)
+        ? AddedNodes.fromJSON(object.to_keep_reserve)
+        : undefined,
+    };
+  },
+
+  toJSON(message: PlanImportsResponse): unknown {
+    const obj: any = {};
+    if (message.imports?.length) {
+      obj.imports = message.imports.map((e) => PlannedImport.toJSON(e));
+    }
+    if (message.brokenGuarantee !== "") {
+      obj.brokenGuarantee = message.brokenGuarantee;
+    }
+    if (message.toFit !== undefined) {
+      obj.toFit = AddedNodes.toJSON(message.toFit);
+    }
+    if (message.toKeepReserve !== undefined) {
+      obj.toKeepReserve = AddedNodes.toJSON(message.toKeepReserve);
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<PlanImportsResponse>, I>>(base?: I): PlanImportsResponse {
+    return PlanImportsResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<PlanImportsResponse>, I>>(object: I): PlanImportsResponse {
+    const message = createBasePlanImportsResponse();
+    message.imports = object.imports?.map((e) => PlannedImport.fromPartial(e)) || [];
+    message.brokenGuarantee = object.brokenGuarantee ?? "";
+    message.toFit = (object.toFit !== undefined && object.toFit !== null)
+      ? AddedNodes.fromPartial(object.toFit)
+      : undefined;
+    message.toKeepReserve = (object.toKeepReserve !== undefined && object.toKeepReserve !== null)
+      ? AddedNodes.fromPartial(object.toKeepReserve)
+      : undefined;
+    return message;
+  },
+};
+
+function createBasePlannedImport(): PlannedImport {
+  return { name: "", node: "", problem: "", runsOut: "" };
+}
+
+export const PlannedImport: MessageFns<PlannedImport> = {
+  encode(message: PlannedImport, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.node !== "") {
+      writer.uint32(18).string(message.node);
+    }
+    if (message.problem !== "") {
+      writer.uint32(26).string(message.problem);
+    }
+    if (message.runsOut !== "") {
+      writer.uint32(34).string(message.runsOut);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): PlannedImport {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBasePlannedImport();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.node = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.problem = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.runsOut = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): PlannedImport {
+    return {
+      name: isSet(object.name) ? globalThis.String(object.name) : "",
+      node: isSet(object.node) ? globalThis.String(object.node) : "",
+      problem: isSet(object.problem) ? globalThis.String(object.problem) : "",
+      runsOut: isSet(object.runsOut)
+        ? globalThis.String(object.runsOut)
+        : isSet(object.runs_out)
+        ? globalThis.String(object.runs_out)
+        : "",
+    };
+  },
+
+  toJSON(message: PlannedImport): unknown {
+    const obj: any = {};
+    if (message.name !== "") {
+      obj.name = message.name;
+    }
+    if (message.node !== "") {
+      obj.node = message.node;
+    }
+    if (message.problem !== "") {
+      obj.problem = message.problem;
+    }
+    if (message.runsOut !== "") {
+      obj.runsOut = message.runsOut;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<PlannedImport>, I>>(base?: I): PlannedImport {
+    return PlannedImport.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<PlannedImport>, I>>(object: I): PlannedImport {
+    const message = createBasePlannedImport();
+    message.name = object.name ?? "";
+    message.node = object.node ?? "";
+    message.problem = object.problem ?? "";
+    message.runsOut = object.runsOut ?? "";
+    return message;
+  },
+};
+
+function createBaseAddedNodes(): AddedNodes {
+  return { like: [] };
+}
+
+export const AddedNodes: MessageFns<AddedNodes> = {
+  encode(message: AddedNodes, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.like) {
+      writer.uint32(10).string(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): AddedNodes {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseAddedNodes();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.like.push(reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): AddedNodes {
+    return { like: globalThis.Array.isArray(object?.like) ? object.like.map((e: any) => globalThis.String(e)) : [] };
+  },
+
+  toJSON(message: AddedNodes): unknown {
+    const obj: any = {};
+    if (message.like?.length) {
+      obj.like = message.like;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<AddedNodes>, I>>(base?: I): AddedNodes {
+    return AddedNodes.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<AddedNodes>, I>>(object: I): AddedNodes {
+    const message = createBaseAddedNodes();
+    message.like = object.like?.map((e) => e) || [];
     return message;
   },
 };
@@ -12066,6 +12528,34 @@ export const VirtualMachineServiceService = {
     responseDeserialize: (value: Buffer): WriteImportChunkResponse => WriteImportChunkResponse.decode(value),
   },
   /**
+   * Has the node hash a range of an imported disk, so that a client sends only what differs. Fails
+   * like WriteImportChunk, and counts toward its limit.
+   */
+  hashImportRange: {
+    path: "/keelson.v1.VirtualMachineService/HashImportRange" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: HashImportRangeRequest): Buffer =>
+      Buffer.from(HashImportRangeRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): HashImportRangeRequest => HashImportRangeRequest.decode(value),
+    responseSerialize: (value: HashImportRangeResponse): Buffer =>
+      Buffer.from(HashImportRangeResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): HashImportRangeResponse => HashImportRangeResponse.decode(value),
+  },
+  /**
+   * Places VMs together on a copy of the cluster, as importing and starting them would. Changes
+   * nothing.
+   */
+  planImports: {
+    path: "/keelson.v1.VirtualMachineService/PlanImports" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: PlanImportsRequest): Buffer => Buffer.from(PlanImportsRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): PlanImportsRequest => PlanImportsRequest.decode(value),
+    responseSerialize: (value: PlanImportsResponse): Buffer => Buffer.from(PlanImportsResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): PlanImportsResponse => PlanImportsResponse.decode(value),
+  },
+  /**
    * Stores where an import can resume, or ends its copy. ABORTED for an old session,
    * FAILED_PRECONDITION if complete is set before all disks are copied.
    */
@@ -12279,6 +12769,16 @@ export interface VirtualMachineServiceServer extends UntypedServiceImplementatio
    * old session, FAILED_PRECONDITION if the import has ended or the volume cannot be written.
    */
   writeImportChunk: handleUnaryCall<WriteImportChunkRequest, WriteImportChunkResponse>;
+  /**
+   * Has the node hash a range of an imported disk, so that a client sends only what differs. Fails
+   * like WriteImportChunk, and counts toward its limit.
+   */
+  hashImportRange: handleUnaryCall<HashImportRangeRequest, HashImportRangeResponse>;
+  /**
+   * Places VMs together on a copy of the cluster, as importing and starting them would. Changes
+   * nothing.
+   */
+  planImports: handleUnaryCall<PlanImportsRequest, PlanImportsResponse>;
   /**
    * Stores where an import can resume, or ends its copy. ABORTED for an old session,
    * FAILED_PRECONDITION if complete is set before all disks are copied.
@@ -12550,6 +13050,44 @@ export interface VirtualMachineServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: WriteImportChunkResponse) => void,
+  ): ClientUnaryCall;
+  /**
+   * Has the node hash a range of an imported disk, so that a client sends only what differs. Fails
+   * like WriteImportChunk, and counts toward its limit.
+   */
+  hashImportRange(
+    request: HashImportRangeRequest,
+    callback: (error: ServiceError | null, response: HashImportRangeResponse) => void,
+  ): ClientUnaryCall;
+  hashImportRange(
+    request: HashImportRangeRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: HashImportRangeResponse) => void,
+  ): ClientUnaryCall;
+  hashImportRange(
+    request: HashImportRangeRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: HashImportRangeResponse) => void,
+  ): ClientUnaryCall;
+  /**
+   * Places VMs together on a copy of the cluster, as importing and starting them would. Changes
+   * nothing.
+   */
+  planImports(
+    request: PlanImportsRequest,
+    callback: (error: ServiceError | null, response: PlanImportsResponse) => void,
+  ): ClientUnaryCall;
+  planImports(
+    request: PlanImportsRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: PlanImportsResponse) => void,
+  ): ClientUnaryCall;
+  planImports(
+    request: PlanImportsRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: PlanImportsResponse) => void,
   ): ClientUnaryCall;
   /**
    * Stores where an import can resume, or ends its copy. ABORTED for an old session,

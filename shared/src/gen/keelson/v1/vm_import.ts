@@ -21,7 +21,8 @@ export interface ImportProgress {
   copiedBytes: bigint;
   /**
    * The client's checksum of that part, at most 128 characters. A client that resumes compares it
-   * with the source.
+   * with the source. Empty for data that was read from a running VM. Once all disks are copied that
+   * way, the import waits for its cutover without a time limit.
    */
   checksum: string;
 }
@@ -61,6 +62,28 @@ export interface WriteImportChunkResponse {
   /** Whether the range is durable and has read back as it was sent. If not, send it again. */
   written: boolean;
   /** What the import is waiting for; empty if the chunk was written. */
+  message: string;
+}
+
+/** A range to hash. */
+export interface HashImportRangeRequest {
+  /** Name of the VM. */
+  name: string;
+  /** From the latest ImportVirtualMachineResponse. */
+  session: string;
+  /** Name of the disk in the VM's spec. */
+  disk: string;
+  /** Offset in the disk, a multiple of 4096. */
+  offsetBytes: bigint;
+  /** A multiple of 4096, at most 64 MiB. */
+  lengthBytes: bigint;
+}
+
+/** What a range of a volume holds. */
+export interface HashImportRangeResponse {
+  /** The SHA-256 of each MiB of the range, in hexadecimal. Empty if the node's agent is too old. */
+  hashes: string[];
+  /** What the import is waiting for; if this is set, ask again. */
   message: string;
 }
 
@@ -604,6 +627,242 @@ export const WriteImportChunkResponse: MessageFns<WriteImportChunkResponse> = {
   fromPartial<I extends Exact<DeepPartial<WriteImportChunkResponse>, I>>(object: I): WriteImportChunkResponse {
     const message = createBaseWriteImportChunkResponse();
     message.written = object.written ?? false;
+    message.message = object.message ?? "";
+    return message;
+  },
+};
+
+function createBaseHashImportRangeRequest(): HashImportRangeRequest {
+  return { name: "", session: "", disk: "", offsetBytes: 0n, lengthBytes: 0n };
+}
+
+export const HashImportRangeRequest: MessageFns<HashImportRangeRequest> = {
+  encode(message: HashImportRangeRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.session !== "") {
+      writer.uint32(18).string(message.session);
+    }
+    if (message.disk !== "") {
+      writer.uint32(26).string(message.disk);
+    }
+    if (message.offsetBytes !== 0n) {
+      if (BigInt.asUintN(64, message.offsetBytes) !== message.offsetBytes) {
+        throw new globalThis.Error("value provided for field message.offsetBytes of type uint64 too large");
+      }
+      writer.uint32(32).uint64(message.offsetBytes);
+    }
+    if (message.lengthBytes !== 0n) {
+      if (BigInt.asUintN(64, message.lengthBytes) !== message.lengthBytes) {
+        throw new globalThis.Error("value provided for field message.lengthBytes of type uint64 too large");
+      }
+      writer.uint32(40).uint64(message.lengthBytes);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): HashImportRangeRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseHashImportRangeRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.session = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.disk = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.offsetBytes = reader.uint64() as bigint;
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.lengthBytes = reader.uint64() as bigint;
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): HashImportRangeRequest {
+    return {
+      name: isSet(object.name) ? globalThis.String(object.name) : "",
+      session: isSet(object.session) ? globalThis.String(object.session) : "",
+      disk: isSet(object.disk) ? globalThis.String(object.disk) : "",
+      offsetBytes: isSet(object.offsetBytes)
+        ? BigInt(object.offsetBytes)
+        : isSet(object.offset_bytes)
+        ? BigInt(object.offset_bytes)
+        : 0n,
+      lengthBytes: isSet(object.lengthBytes)
+        ? BigInt(object.lengthBytes)
+        : isSet(object.length_bytes)
+        ? BigInt(object.length_bytes)
+        : 0n,
+    };
+  },
+
+  toJSON(message: HashImportRangeRequest): unknown {
+    const obj: any = {};
+    if (message.name !== "") {
+      obj.name = message.name;
+    }
+    if (message.session !== "") {
+      obj.session = message.session;
+    }
+    if (message.disk !== "") {
+      obj.disk = message.disk;
+    }
+    if (message.offsetBytes !== 0n) {
+      obj.offsetBytes = message.offsetBytes.toString();
+    }
+    if (message.lengthBytes !== 0n) {
+      obj.lengthBytes = message.lengthBytes.toString();
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<HashImportRangeRequest>, I>>(base?: I): HashImportRangeRequest {
+    return HashImportRangeRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<HashImportRangeRequest>, I>>(object: I): HashImportRangeRequest {
+    const message = createBaseHashImportRangeRequest();
+    message.name = object.name ?? "";
+    message.session = object.session ?? "";
+    message.disk = object.disk ?? "";
+    message.offsetBytes = (object.offsetBytes !== undefined && object.offsetBytes !== null)
+      ? BigInt(object.offsetBytes)
+      : 0n;
+    message.lengthBytes = (object.lengthBytes !== undefined && object.lengthBytes !== null)
+      ? BigInt(object.lengthBytes)
+      : 0n;
+    return message;
+  },
+};
+
+function createBaseHashImportRangeResponse(): HashImportRangeResponse {
+  return { hashes: [], message: "" };
+}
+
+export const HashImportRangeResponse: MessageFns<HashImportRangeResponse> = {
+  encode(message: HashImportRangeResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.hashes) {
+      writer.uint32(10).string(v!);
+    }
+    if (message.message !== "") {
+      writer.uint32(18).string(message.message);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): HashImportRangeResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseHashImportRangeResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.hashes.push(reader.string());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.message = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): HashImportRangeResponse {
+    return {
+      hashes: globalThis.Array.isArray(object?.hashes) ? object.hashes.map((e: any) => globalThis.String(e)) : [],
+      message: isSet(object.message) ? globalThis.String(object.message) : "",
+    };
+  },
+
+  toJSON(message: HashImportRangeResponse): unknown {
+    const obj: any = {};
+    if (message.hashes?.length) {
+      obj.hashes = message.hashes;
+    }
+    if (message.message !== "") {
+      obj.message = message.message;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<HashImportRangeResponse>, I>>(base?: I): HashImportRangeResponse {
+    return HashImportRangeResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<HashImportRangeResponse>, I>>(object: I): HashImportRangeResponse {
+    const message = createBaseHashImportRangeResponse();
+    message.hashes = object.hashes?.map((e) => e) || [];
     message.message = object.message ?? "";
     return message;
   },

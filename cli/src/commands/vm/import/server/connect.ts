@@ -1,18 +1,44 @@
-/** Finds out what kind of server an SSH host is, and which of its VMs to import. */
+/** Connects to the source, finds out what kind of server it is, and which VMs to import. */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { RemoteHost } from '@keelson/shared/exec'
 import { usageError } from '../../../../errors/index.ts'
+import { connectHost, parseSshAddress } from '../../../../servers/index.ts'
+import type { Session } from '../../../../verb/index.ts'
+import type { ImportFlags } from '../spec.ts'
 import { libvirtServer } from './libvirt.ts'
 import { proxmoxServer } from './proxmox.ts'
 import { runRemote } from './remote.ts'
-import type { ListedVm, SourceServer } from './source.ts'
+import { openRemoteDisk, readRemoteFirmware } from './remote-disk.ts'
+import type { ListedVm, QemuServer, SourceServer } from './source.ts'
+import { connectVsphere } from './vsphere/index.ts'
 
 const TOOLS = ['qemu-img', 'qm', 'virsh']
 /** Leaves room for the suffixes of its volumes. */
 const MAX_NAME_LENGTH = 54
 
+/** The connection lasts until `cleanup` is disposed. */
+export async function connectSource(
+  session: Session,
+  flags: ImportFlags,
+  cleanup: AsyncDisposableStack,
+): Promise<SourceServer> {
+  if (flags.from.startsWith('vsphere://')) return connectVsphere(session, flags, cleanup)
+
+  const login = await connectHost(session, parseSshAddress(flags.from), flags)
+  const host = cleanup.adopt(login, (one) => one.close())
+  const { locate, ...server } = await detectServer(host)
+
+  return {
+    ...server,
+    open: async (_, image, { cleanup: stack, isWarm }) =>
+      openRemoteDisk(host, await locate(image, stack), { ...image, isWarm }),
+    readFirmware: async (image, { cleanup: stack, isWarm }) =>
+      readRemoteFirmware(host, await locate(image, stack), isWarm),
+  }
+}
+
 /** FAILED_PRECONDITION unless the host runs Proxmox or libvirt. */
-export async function detectServer(host: RemoteHost): Promise<SourceServer> {
+async function detectServer(host: RemoteHost): Promise<QemuServer> {
   const script = 'for tool; do ! command -v "$tool" >/dev/null || echo "$tool"; done'
   const output = await runRemote(host, { action: 'run commands as root', script, args: TOOLS })
   const found = output.split('\n').slice(0, -1)

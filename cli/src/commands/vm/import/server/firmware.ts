@@ -15,21 +15,12 @@ export interface ImportedFirmware {
 
 const MODES = { bios: undefined, uefi: 'Uefi', 'uefi-secure-boot': 'UefiSecureBoot' } as const
 
-/**
- * `read` returns the start of an image, which is empty if the image does not exist. Without it, the
- * state cannot be read yet.
- */
+/** `read` returns the start of an image, which is empty if the image does not exist. */
 export async function importFirmware(
   vm: SourceVm,
   flags: Pick<ImportFlags, 'firmware' | 'resetTpm'>,
-  read: ((image: ImageRef) => Promise<Buffer>) | undefined,
+  read: (image: ImageRef) => Promise<Buffer>,
 ): Promise<ImportedFirmware> {
-  if (!read) {
-    const hasState = vm.hasTpm || vm.firmware !== 'bios'
-    const omissions = hasState ? ['possibly UEFI or TPM state, which is checked once it stops'] : []
-    return { kind: flags.firmware ?? vm.firmware, content: Buffer.alloc(0), omissions }
-  }
-
   const variables = vm.uefiVariables && readUefiVariables(await read(vm.uefiVariables))
   const tpm = vm.tpmState && !flags.resetTpm && readTpmState(await read(vm.tpmState))
   let found = vm.firmware

@@ -10,6 +10,9 @@ import { GUEST_SYSTEMS, parseBus } from '../../../workload-flags/index.ts'
 import { FIRMWARE, type ImportFlags, volumeSpec, wholeMib } from '../spec.ts'
 import type { FirmwareKind, SourceDisk, SourceVm } from './source.ts'
 
+/** The API takes 8 KiB, and a character has up to three bytes. */
+const MAX_NOTES_LENGTH = 2_700
+
 /** What was found out about a VM beyond its configuration. */
 export interface ResolvedHardware {
   readonly firmware: FirmwareKind
@@ -98,6 +101,8 @@ export function serverVmSpec(
     })),
     interfaces,
     cloudInit,
+    description:
+      vm.notes?.replace(/(?![\t\r\n])\p{Cc}/gu, '').slice(0, MAX_NOTES_LENGTH) || undefined,
     smbiosUuid: flags.newUuid ? undefined : vm.uuid || undefined,
   })
 }

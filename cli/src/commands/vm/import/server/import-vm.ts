@@ -3,7 +3,6 @@ import { createHash } from 'node:crypto'
 import {
   DiskBus,
   type ImportVirtualMachineRequest,
-  type ImportVirtualMachineResponse,
   ListOperationsRequest,
   OperationKind,
   OperationPhase,
@@ -12,33 +11,89 @@ import {
   UpdateVirtualMachineRequest,
   type VirtualMachine,
   VirtualMachineServiceService,
+  type VirtualMachineSpec,
 } from '@keelson/shared/api'
 import { isCode, KeelsonError } from '@keelson/shared/errors'
-import { FIRMWARE_SLOT_BYTES } from '@keelson/shared/firmware-state'
-import { localName, nameInUse, qualifiedName } from '@keelson/shared/model'
+import { IMPORT_SOURCE_LABEL, localName, nameInUse, qualifiedName } from '@keelson/shared/model'
+import { sleep } from '@keelson/shared/runtime'
 import { waitForOperation } from '../../../operation/index.ts'
 import { UNBOOTABLE_HINT } from '../boot-check.ts'
-import { type CopiedDisk, copyDisk, type DiskCopy, matchesSource } from './copy.ts'
-import { type ImportContext, type ImportPlan, planImport } from './plan.ts'
+import { estimateImport } from './estimate.ts'
+import { type ImportContext, planImport } from './plan.ts'
 import type { ImportReport } from './report.ts'
-import { bufferReader } from './segments.ts'
 import type { SourceVm } from './source.ts'
-import { openUpload } from './upload.ts'
+import { transfer } from './transfer.ts'
 
 const { getVirtualMachine, importVirtualMachine, updateVirtualMachine } =
   VirtualMachineServiceService
 
-/** Tells the VM of an earlier run from a namesake. */
-const SOURCE_LABEL = 'import-source'
+type Pass = 'DryRun' | 'Warm' | 'Final'
+
+const SHUTDOWN_POLL_MS = 2_000
 
 /** Fills in the report as it goes, so that the report of a failure has what was known by then. */
 export async function importVm(context: ImportContext, report: ImportReport): Promise<void> {
   const { flags, server, session, tenant } = context
   const { name, source } = report
-  const client = await session.client()
   session.progress.show(`${name}: inspecting the source`)
 
   const vm = await server.describe(source.id)
+  if (vm.startsAtBoot) {
+    session.progress.warn(`"${source.name}" starts when the source boots; turn that off there`)
+  }
+
+  // Before a wait, so that every problem is known while the source still runs.
+  if (flags.dryRun || flags.waitForShutdown) await runPass(context, report, vm, 'DryRun')
+  if (flags.dryRun) return
+
+  if (flags.warm) await runPass(context, report, vm, 'Warm')
+  if (flags.warm && !flags.waitForShutdown) return
+
+  const stopped = flags.waitForShutdown ? await afterShutdown(context, report, vm) : vm
+  await runPass(context, report, stopped, 'Final')
+
+  if (flags.start) {
+    const client = await session.client()
+    const start = { name: qualifiedName(tenant, name), runPolicy: RunPolicy.RUN_POLICY_ALWAYS }
+    await client.call(updateVirtualMachine, UpdateVirtualMachineRequest.fromPartial(start))
+  }
+
+  report.virtualMachine = await findVm(context, name)
+}
+
+/** Waits for the source to stop, and returns it as it is then. */
+async function afterShutdown(
+  { server, session }: ImportContext,
+  { name, source }: ImportReport,
+  running: SourceVm,
+): Promise<SourceVm> {
+  const { clock, signal } = session.terminal
+  session.progress.note(`${name}: ready for the cutover; shut "${source.name}" down on the source`)
+  while (await server.whyNotStopped(source.id)) await sleep(clock, SHUTDOWN_POLL_MS, signal)
+
+  // vSphere knows a guest's addresses only while it runs.
+  const vm = await server.describe(source.id)
+  const interfaces = vm.interfaces.map((one) => {
+    const before = running.interfaces.find(({ macAddress }) => macAddress === one.macAddress)
+    return before && one.ipAddresses.length === 0
+      ? { ...one, ipAddresses: before.ipAddresses }
+      : one
+  })
+
+  return { ...vm, interfaces }
+}
+
+/** Plans the VM and, except in a dry run, creates it or takes it over, and copies its disks. */
+async function runPass(
+  context: ImportContext,
+  report: ImportReport,
+  vm: SourceVm,
+  pass: Pass,
+): Promise<void> {
+  const { flags, server, session, tenant } = context
+  const { name, source } = report
+  const client = await session.client()
+
   const origin = originOf(context, source.id, vm)
   const existing = await findVm(context, name)
   if (existing && !(await isResumable(context, existing, origin))) {
@@ -50,30 +105,35 @@ export async function importVm(context: ImportContext, report: ImportReport): Pr
   }
 
   await using cleanup = new AsyncDisposableStack()
-  const plan = await planImport(context, source.id, vm, cleanup)
-  // An import that has begun keeps its UUID, also if an earlier release gave it none.
-  if (existing) plan.spec.smbiosUuid = existing.spec?.smbiosUuid
+  const notStopped = await server.whyNotStopped(source.id)
+  const isWarm = pass !== 'Final' || notStopped !== undefined
+  const plan = await planImport(context, source.id, vm, { cleanup, isWarm })
+  if (existing?.spec) keepFromFirstRun(plan.spec, existing.spec)
 
+  report.result = 'not imported'
   report.spec = plan.spec
   report.boot = { cannotBoot: plan.cannotBoot, bootRisks: plan.bootRisks }
-  report.notKept.push(...plan.omissions)
+  report.notKept = [...plan.omissions]
+  if (flags.dryRun) report.estimate = await estimateImport(plan, flags)
 
-  const labels = { ...flags.label, [SOURCE_LABEL]: origin }
-  const request = { name, tenant, labels, spec: plan.spec, dryRun: flags.dryRun }
+  const labels = { ...flags.label, [IMPORT_SOURCE_LABEL]: origin }
+  report.labels = labels
 
-  const problems = [...plan.problems]
+  const request = { name, tenant, labels, spec: plan.spec, dryRun: pass === 'DryRun' }
+
+  // An estate is planned while it runs.
+  const mayRun =
+    pass === 'Warm' || (pass === 'DryRun' && (flags.all || flags.warm || flags.waitForShutdown))
+
+  const problems = [mayRun ? [] : (notStopped ?? []), plan.problems].flat()
   if (plan.cannotBoot.length > 0 && !flags.allowUnbootable) {
     problems.push(...plan.cannotBoot, UNBOOTABLE_HINT)
   }
 
   // This also shows a lack of capacity, so that it is known before the source is shut down.
   if (problems.length > 0) {
-    problems.push(...(await clusterProblems(context, request)))
-  }
-
-  if (problems.length > 0) {
     throw new KeelsonError('FAILED_PRECONDITION', `cannot import "${source.name}"`, {
-      details: problems,
+      details: [...problems, ...(await clusterProblems(context, request))],
     })
   }
 
@@ -86,28 +146,31 @@ export async function importVm(context: ImportContext, report: ImportReport): Pr
     report.notKept.push('the UEFI variables and TPM state, which need the libvirt engine')
   }
 
-  if (vm.startsAtBoot) {
-    session.progress.warn(`"${source.name}" starts when the source boots; turn that off there`)
-  }
+  report.virtualMachine = started.virtualMachine
 
-  if (flags.dryRun) {
-    report.virtualMachine = started.virtualMachine
+  if (pass === 'DryRun') {
     report.result = existing ? 'would be resumed' : 'would be imported'
     return
   }
 
-  await transfer(context, report, plan, started).catch((error) => {
+  await transfer(context, report, { plan, started, isWarm }).catch((error) => {
     throw withAdvice(error, 'repeat the command', context, name)
   })
-  await waitForOperation(session, started.operation)
-  report.result = 'imported'
 
-  if (flags.start) {
-    const start = { name: qualifiedName(tenant, name), runPolicy: RunPolicy.RUN_POLICY_ALWAYS }
-    await client.call(updateVirtualMachine, UpdateVirtualMachineRequest.fromPartial(start))
+  if (pass === 'Final') await waitForOperation(session, started.operation)
+
+  report.result = pass === 'Final' ? 'imported' : 'waiting for the cutover'
+}
+
+/** What an earlier release, or a source that was still running, has told the first run. */
+function keepFromFirstRun(spec: VirtualMachineSpec, first: VirtualMachineSpec): void {
+  spec.smbiosUuid = first.smbiosUuid
+  spec.description = first.description
+
+  for (const one of spec.interfaces) {
+    const before = first.interfaces.find(({ name }) => name === one.name)
+    if (before && one.ipAddresses.length === 0) one.ipAddresses = before.ipAddresses
   }
-
-  report.virtualMachine = await findVm(context, name)
 }
 
 /** Tries the request in a dry run. */
@@ -155,7 +218,7 @@ async function isResumable(
     throw new KeelsonError('FAILED_PRECONDITION', `VM "${name}" is still being deleted`)
   }
 
-  if (labels[SOURCE_LABEL] !== origin) {
+  if (labels[IMPORT_SOURCE_LABEL] !== origin) {
     throw new KeelsonError('ALREADY_EXISTS', `VM "${name}" exists, and is not from this source`, {
       details: ['choose another name, and select the source VM with --source'],
     })
@@ -172,41 +235,6 @@ async function isResumable(
   if (!operation || operation.phase === OperationPhase.OPERATION_PHASE_SUCCEEDED) return false
   if (operation.phase === OperationPhase.OPERATION_PHASE_RUNNING) return true
   throw new KeelsonError('ABORTED', `the import of VM "${name}" has failed: ${operation.message}`)
-}
-
-async function transfer(
-  { server, session, tenant }: ImportContext,
-  report: ImportReport,
-  plan: ImportPlan,
-  started: ImportVirtualMachineResponse,
-): Promise<void> {
-  const name = qualifiedName(tenant, report.name)
-  const upload = await openUpload(session, { name, session: started.session })
-  const copies = new Map<DiskCopy, CopiedDisk>()
-  for (const stored of started.disks) {
-    // The coordinator adds only the firmware's disk.
-    const reader =
-      plan.readers.get(stored.disk) ?? bufferReader(plan.firmware, 2 * FIRMWARE_SLOT_BYTES)
-
-    const copy: DiskCopy = { session, upload, reader, label: `${report.name} ${stored.disk}` }
-    const copied = await copyDisk(copy, stored)
-    copies.set(copy, copied)
-    report.sentBytes += copied.sentBytes
-  }
-
-  // After all copies, so that the disks are known to be from one point in time.
-  for (const [copy, { progress }] of copies) {
-    if (!(await matchesSource(copy, progress))) {
-      throw new KeelsonError('ABORTED', `disk ${progress.disk} has changed on the source`, {
-        details: ['keep the source VM shut down during the import'],
-      })
-    }
-  }
-
-  const notStopped = await server.whyNotStopped(report.source.id)
-  if (notStopped) throw new KeelsonError('ABORTED', `the source VM was started: ${notStopped}`)
-
-  await upload.complete([...copies.values()].map(({ progress }) => progress))
 }
 
 function withAdvice(error: unknown, action: string, context: ImportContext, name: string): unknown {

@@ -1,14 +1,14 @@
-/** Imports one VM or all VMs from a Proxmox or libvirt server over SSH. */
+/** Imports one VM or all VMs from vSphere, Proxmox or libvirt. */
 import { ClusterServiceService, type Network } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
 import { isWithin, localName, scopeOf } from '@keelson/shared/model'
 import { exitCodeForError } from '../../../../errors/index.ts'
 import { listAll } from '../../../../noun/index.ts'
-import { connectHost, parseSshAddress } from '../../../../servers/index.ts'
 import type { Session } from '../../../../verb/index.ts'
 import { cloudInitOf } from '../../../cloud-init/index.ts'
 import type { ImportFlags } from '../spec.ts'
-import { detectServer, findListedVm, importedName } from './connect.ts'
+import { connectSource, findListedVm, importedName } from './connect.ts'
+import { planEstate } from './fit.ts'
 import { importVm } from './import-vm.ts'
 import type { ImportContext } from './plan.ts'
 import { type ImportReport, reportView } from './report.ts'
@@ -19,16 +19,14 @@ export async function importFromServer(
   name: string | undefined,
   flags: ImportFlags,
 ): Promise<void> {
-  const address = parseSshAddress(flags.from)
   const cloudInit = await cloudInitOf(session.terminal.directory, flags)
   const tenant = flags.tenant || scopeOf(name ?? '') || (await ownTenant(session))
   const networks = await usableNetworks(session, tenant)
-  using stack = new DisposableStack()
-  const host = stack.adopt(await connectHost(session, address, flags), (one) => one.close())
-  const server = await detectServer(host)
-  const context: ImportContext = { session, flags, host, server, tenant, networks, cloudInit }
+  await using cleanup = new AsyncDisposableStack()
+  const server = await connectSource(session, flags, cleanup)
+  const context: ImportContext = { session, flags, server, tenant, networks, cloudInit }
   const all = await server.list()
-  if (all.length === 0) throw new KeelsonError('NOT_FOUND', `${address.host} has no VMs`)
+  if (all.length === 0) throw new KeelsonError('NOT_FOUND', 'the source has no VMs')
 
   const sources = name === undefined ? all : [findListedVm(all, flags.source ?? localName(name))]
   const reports = sources.map(
@@ -57,7 +55,8 @@ export async function importFromServer(
     if (flags.all && !flags.dryRun) session.progress.note(`${report.name}: ${report.result}`)
   }
 
-  await session.print(reportView(reports, flags.all))
+  const fit = flags.all && flags.dryRun ? await planEstate(context, reports) : undefined
+  await session.print(reportView(reports, flags.all, fit))
 
   const failure = reports.find(({ error }) => error)?.error
   if (failure) session.endWith(exitCodeForError(failure))

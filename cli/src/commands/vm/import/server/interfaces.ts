@@ -6,6 +6,7 @@ import {
   NetworkKind,
   type VirtualMachineInterface,
 } from '@keelson/shared/api'
+import { quoteShellWord } from '@keelson/shared/exec'
 import { localName } from '@keelson/shared/model'
 import { interfacesOf, type NewInterfaceRequest } from '../../../workload-flags/index.ts'
 import type { ImportFlags } from '../spec.ts'
@@ -35,12 +36,16 @@ export function mapInterfaces(
   const problems: string[] = []
   for (const [index, source] of sources.entries()) {
     const { bridge, name, vlan } = source
-    const segment = vlan ? `${bridge}.${vlan}` : bridge
+    const segment = vlan && !source.isPortGroup ? `${bridge}.${vlan}` : bridge
     const given = flags.network[index]
     const mapped = source.isConnected ? mappings.get(segment) : 'none'
     const network = given?.network ?? mapped ?? matchingNetwork(source, networks)
     if (network === undefined) {
-      problems.push(`${name}: no network for ${segment}; add --map-network ${segment}=NETWORK`)
+      const mapping = /^[\w.-]+$/.test(segment)
+        ? `${segment}=NETWORK`
+        : quoteShellWord(`${segment}=NETWORK`)
+
+      problems.push(`${name}: no network for ${segment}; add --map-network ${mapping}`)
     } else if (network === 'none') {
       omissions.push(
         `${name}: the ${source.isConnected ? '' : 'disconnected '}interface on ${segment}`,
@@ -79,10 +84,10 @@ function findNetwork(networks: readonly Network[], name: string): Network | unde
 }
 
 function keptInterface(
-  { ipAddresses, limitBitsPerSecond, macAddress, model }: SourceInterface,
+  { ipAddresses, limitBitsPerSecond, macAddress, model, prefersVirtio }: SourceInterface,
   network: string,
   target: Network | undefined,
-  nicModel: string = model,
+  nicModel: string = prefersVirtio ? 'virtio' : model,
 ): NewInterfaceRequest {
   return {
     network,

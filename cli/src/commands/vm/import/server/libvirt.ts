@@ -2,7 +2,7 @@
 import type { RemoteHost } from '@keelson/shared/exec'
 import { readLibvirtVm } from './libvirt-vm.ts'
 import { runRemote } from './remote.ts'
-import type { SourceServer } from './source.ts'
+import type { QemuServer } from './source.ts'
 
 const VIRSH = 'virsh --quiet --readonly --connect qemu:///system'
 
@@ -11,7 +11,7 @@ const LIST = `uuids=$(${VIRSH} list --all --uuid)
   for uuid in $uuids; do printf '%s ' "$uuid"; ${VIRSH} domname "$uuid"; done`
 
 /** Uses a read-only connection to the system instance. */
-export function libvirtServer(host: RemoteHost): SourceServer {
+export function libvirtServer(host: RemoteHost): QemuServer {
   const virsh = (...args: string[]): Promise<string> =>
     runRemote(host, { action: `run virsh ${args[0]}`, script: `${VIRSH} "$@"`, args })
 

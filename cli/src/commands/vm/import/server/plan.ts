@@ -1,7 +1,6 @@
 /** Inspects a source VM's disks and firmware, and decides what the new VM will be. */
 import type { CloudInit, Network, VirtualMachineSpec } from '@keelson/shared/api'
 import { isCode, KeelsonError } from '@keelson/shared/errors'
-import type { RemoteHost } from '@keelson/shared/exec'
 import type { Session } from '../../../../verb/index.ts'
 import type { BootCheck } from '../boot-check.ts'
 import type { ImportFlags } from '../spec.ts'
@@ -9,16 +8,13 @@ import { checkBoot } from './boot.ts'
 import { importFirmware } from './firmware.ts'
 import { chooseDisks, hardwareOmissions, serverVmSpec } from './hardware.ts'
 import { mapInterfaces } from './interfaces.ts'
-import { runRemote } from './remote.ts'
-import { openRemoteDisk } from './remote-disk.ts'
-import { type DiskReader, joinClusters } from './segments.ts'
-import type { ImageRef, SourceDisk, SourceServer, SourceVm } from './source.ts'
+import type { DiskReader } from './segments.ts'
+import type { OpenOptions, SourceDisk, SourceServer, SourceVm } from './source.ts'
 
 /** What all VMs of one command share. */
 export interface ImportContext {
   readonly session: Session
   readonly flags: ImportFlags
-  readonly host: RemoteHost
   readonly server: SourceServer
   /** The owner of the new VMs; empty for the administrator. */
   readonly tenant: string
@@ -38,34 +34,22 @@ export interface ImportPlan extends BootCheck {
   readonly problems: readonly string[]
 }
 
-/** Holds a variable store or a TPM's state. */
-const FIRMWARE_FILE = { offsetBytes: 0, lengthBytes: 640 * 1024 } as const
-
-/** Collects all problems and not only the first. The readers last as long as `cleanup`. */
+/**
+ * Collects all problems and not only the first, except that the VM runs. The readers last as long
+ * as the options' `cleanup`.
+ */
 export async function planImport(
   context: ImportContext,
   id: string,
   vm: SourceVm,
-  cleanup: AsyncDisposableStack,
+  options: OpenOptions,
 ): Promise<ImportPlan> {
-  const { cloudInit, flags, host, networks, server } = context
-  const notStopped = await server.whyNotStopped(id)
-  const problems = [notStopped ?? [], vm.problems].flat()
+  const { cloudInit, flags, networks, server } = context
+  const problems = [...vm.problems]
 
   async function open({ image, problem }: SourceDisk): Promise<DiskReader> {
     if (problem) throw new KeelsonError('FAILED_PRECONDITION', problem)
-    return openRemoteDisk(host, await server.locate(image, cleanup), image.backingFiles)
-  }
-
-  async function readFirmware(image: ImageRef): Promise<Buffer> {
-    const location = await server.locate(image, cleanup)
-    // libvirt creates these files at the first start.
-    const script = 'case $1 in /*) [ -s "$1" ] || [ -b "$1" ] || echo missing; esac'
-    if (await runRemote(host, { action: 'find the firmware', script, args: [location.path] })) {
-      return Buffer.alloc(0)
-    }
-
-    return joinClusters(await (await openRemoteDisk(host, location)).read(FIRMWARE_FILE))
+    return server.open(id, image, options)
   }
 
   const readers = new Map<string, DiskReader>()
@@ -84,8 +68,7 @@ export async function planImport(
     }
   }
 
-  // A running QEMU has locked the firmware's files.
-  const firmware = await importFirmware(vm, flags, notStopped ? undefined : readFirmware)
+  const firmware = await importFirmware(vm, flags, (image) => server.readFirmware(image, options))
   const mapped = mapInterfaces(vm.interfaces, flags, networks)
   const { interfaces } = mapped
   return {

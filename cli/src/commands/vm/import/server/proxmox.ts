@@ -2,7 +2,7 @@
 import type { RemoteHost } from '@keelson/shared/exec'
 import { readProxmoxVm } from './proxmox-vm.ts'
 import { runRemote } from './remote.ts'
-import type { SourceServer } from './source.ts'
+import type { QemuServer } from './source.ts'
 
 /**
  * The logical volumes of a stopped VM can be inactive, and `pvesm` has no command to activate them.
@@ -20,7 +20,7 @@ const DEACTIVATE = `perl -MPVE::Storage -e '
   PVE::Storage::deactivate_volumes(PVE::Storage::config(), [$ARGV[0]])' -- "$1"`
 
 /** Sees the VMs of this node, not those of the rest of its cluster. */
-export function proxmoxServer(host: RemoteHost): SourceServer {
+export function proxmoxServer(host: RemoteHost): QemuServer {
   const run = (action: string, script: string, ...args: string[]): Promise<string> =>
     runRemote(host, { action, script, args })
 

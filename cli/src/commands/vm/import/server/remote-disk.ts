@@ -9,17 +9,20 @@ import { wholeMib } from '../spec.ts'
 import { runRemote } from './remote.ts'
 import {
   CLUSTER_BYTES,
-  clustersOf,
   type DiskReader,
   decodeQcow2,
+  emptyClusters,
+  hashPieces,
+  joinClusters,
+  PIECE_BYTES,
   SEGMENT_BYTES,
   type Segment,
 } from './segments.ts'
-import type { ImageLocation } from './source.ts'
+import type { ImageLocation, ImageRef, OpenOptions } from './source.ts'
 
 /**
- * Takes the path, format, offset and length. The disk is the backing file of an empty overlay: that
- * keeps it read-only, pads its end, and accepts every kind of path, including "rbd:…".
+ * Takes the path, format, offset, length and options. The disk is the backing file of an empty
+ * overlay: that keeps it read-only, pads its end, and accepts every kind of path, such as "rbd:…".
  */
 const CONVERT = `
   directory=$(mktemp -d /dev/shm/keelson-import.XXXXXX)
@@ -29,12 +32,21 @@ const CONVERT = `
   input="driver=raw,offset=$3,size=$4,file.driver=qcow2,file.file.filename=/dev/fd/3"`
 
 const READ = `${CONVERT}
-  qemu-img convert -O qcow2 -o cluster_size=${CLUSTER_BYTES} --image-opts "$input" /dev/fd/4
+  qemu-img convert $5 -O qcow2 -o cluster_size=${CLUSTER_BYTES} --image-opts "$input" /dev/fd/4
   cat <&4`
 
 const HASH = `${CONVERT}
-  qemu-img convert -O raw --image-opts "$input" /dev/fd/4
-  cmp -s -n "$4" /dev/fd/4 /dev/zero || sha256sum <&4`
+  qemu-img convert $5 -O raw --image-opts "$input" /dev/fd/4
+  cmp -s -n "$4" /dev/fd/4 /dev/zero || SHELL=/bin/sh split -b ${PIECE_BYTES} --filter=sha256sum <&4`
+
+/** The kernel sets a file's change time at each write, and no program can set it back. */
+const VERSION = `for file; do
+    [ -f "$file" ] || { echo unknown; exit; }
+    stat --dereference --format='%i %s %z' -- "$file"
+  done`
+
+/** Holds a variable store or a TPM's state. */
+const FIRMWARE_FILE = { offsetBytes: 0, lengthBytes: 640 * 1024 } as const
 
 /** One image of a backing chain in `qemu-img info`. */
 interface ImageInfo {
@@ -47,7 +59,7 @@ interface ImageInfo {
 export async function openRemoteDisk(
   host: RemoteHost,
   location: ImageLocation,
-  backingFiles: readonly string[] = [],
+  { backingFiles = [], isWarm }: Pick<ImageRef, 'backingFiles'> & Pick<OpenOptions, 'isWarm'>,
 ): Promise<DiskReader> {
   const { format, path } = location
   const action = `read ${path}`
@@ -65,22 +77,25 @@ export async function openRemoteDisk(
     await requireSameFile(host, file, chain[index + 1]?.filename ?? '')
   }
 
-  let allocated: Promise<ReadonlySet<number>> | undefined
+  // Without this option, QEMU's lock on an image stops a read once its VM has been started.
+  const options = isWarm ? '--force-share' : ''
+  let allocated: Promise<Allocation> | undefined
 
   async function isAllocated({ offsetBytes }: Segment): Promise<boolean> {
-    allocated ??= allocatedSegments(host, location)
-    return (await allocated).has(offsetBytes / SEGMENT_BYTES)
+    allocated ??= allocationOf(host, location, options)
+    return (await allocated).segments.has(Math.floor(offsetBytes / SEGMENT_BYTES))
   }
 
   function convert(script: string, segment: Segment, run?: RemoteRun): Promise<string> {
-    const args = [path, format, segment.offsetBytes, segment.lengthBytes]
+    const args = [path, format, segment.offsetBytes, segment.lengthBytes, options]
     return runRemote(host, { ...run, action, script, args })
   }
 
   return {
     sizeBytes: wholeMib(chain[0]!['virtual-size']),
+    transferBytes: async () => (await allocationOf(host, location, '--force-share')).dataBytes,
     async read(segment) {
-      if (!(await isAllocated(segment))) return clustersOf(segment, () => undefined)
+      if (!(await isAllocated(segment))) return emptyClusters(segment)
 
       const parts: Buffer[] = []
       await convert(READ, segment, { onData: (data) => parts.push(data) })
@@ -89,9 +104,34 @@ export async function openRemoteDisk(
     async hash(segment) {
       // Each pass maps the disk again, to notice data in what was a hole.
       if (segment.offsetBytes === 0) allocated = undefined
-      return (await isAllocated(segment)) ? (await convert(HASH, segment)).slice(0, 64) : ''
+
+      const output = (await isAllocated(segment)) ? await convert(HASH, segment) : ''
+      if (output === '') return hashPieces(emptyClusters(segment))
+
+      const hashes = output.match(/^[\da-f]{64}/gm) ?? []
+      if (hashes.length === Math.ceil(segment.lengthBytes / PIECE_BYTES)) return hashes
+      throw new KeelsonError('DATA_LOSS', `the source has sent incomplete checksums of ${path}`)
+    },
+    async version() {
+      const args = chain.map(({ filename }) => filename)
+      const output = await runRemote(host, { action, script: VERSION, args })
+      return output.includes('unknown') ? undefined : output
     },
   }
+}
+
+/** The start of a variable store or of a TPM's state. libvirt creates these at the first start. */
+export async function readRemoteFirmware(
+  host: RemoteHost,
+  location: ImageLocation,
+  isWarm: boolean,
+): Promise<Buffer> {
+  const script = 'case $1 in /*) [ -s "$1" ] || [ -b "$1" ] || echo missing; esac'
+  if (await runRemote(host, { action: 'find the firmware', script, args: [location.path] })) {
+    return Buffer.alloc(0)
+  }
+
+  return joinClusters(await (await openRemoteDisk(host, location, { isWarm })).read(FIRMWARE_FILE))
 }
 
 /** libvirt can override the backing file in an image's header, which qemu-img would follow. */
@@ -104,17 +144,25 @@ async function requireSameFile(host: RemoteHost, declared: string, found: string
   })
 }
 
-/** The numbers of the segments that may hold data. A fragmented image has millions of ranges. */
-async function allocatedSegments(
+interface Allocation {
+  /** The numbers of the segments that may hold data. */
+  readonly segments: ReadonlySet<number>
+  readonly dataBytes: number
+}
+
+/** A fragmented image has millions of ranges, so they are not kept. */
+async function allocationOf(
   host: RemoteHost,
   { format, path }: ImageLocation,
-): Promise<ReadonlySet<number>> {
+  options: string,
+): Promise<Allocation> {
   const segments = new Set<number>()
+  let dataBytes = 0
   let isUnderstood = true
   await runRemote(host, {
     action: `read ${path}`,
-    script: 'qemu-img map --output=json -f "$2" -- "$1"',
-    args: [path, format],
+    script: 'qemu-img map $3 --output=json -f "$2" -- "$1"',
+    args: [path, format, options],
     onLine(line) {
       const range = /^\[?{ "start": (\d+), "length": (\d+),[^{]* "zero": (true|false)[^{]*$/.exec(
         line,
@@ -122,12 +170,14 @@ async function allocatedSegments(
       if (!range) isUnderstood = false
       if (range?.[3] !== 'false') return
 
+      dataBytes += Number(range[2])
+
       const start = Number(range[1])
       const end = (start + Number(range[2])) / SEGMENT_BYTES
       for (let index = Math.floor(start / SEGMENT_BYTES); index < end; index++) segments.add(index)
     },
   })
 
-  if (isUnderstood) return segments
+  if (isUnderstood) return { segments, dataBytes }
   throw new KeelsonError('FAILED_PRECONDITION', `qemu-img map has an unknown format for ${path}`)
 }

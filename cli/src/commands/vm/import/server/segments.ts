@@ -1,11 +1,13 @@
 /** Disks are read, checksummed and resumed in segments of 64 MiB. */
-import { createHash } from 'node:crypto'
+import { createHash, hash } from 'node:crypto'
 import type { ImportChunk } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
 import { IMPORT_CHUNK } from '@keelson/shared/node-items'
 
 /** The last segment of a disk can be shorter. */
 export const SEGMENT_BYTES = IMPORT_CHUNK.maxLengthBytes
+/** The unit in which a copy is compared with its source. */
+export const PIECE_BYTES = IMPORT_CHUNK.pieceBytes
 /** The unit in which zeros are skipped. */
 export const CLUSTER_BYTES = 2 ** 16
 
@@ -21,12 +23,17 @@ export type Clusters = readonly (Buffer | undefined)[]
 /** The data of one disk. */
 export interface DiskReader {
   readonly sizeBytes: number
+  /** About how much a full copy transfers. It can be asked while the VM runs. */
+  transferBytes(): Promise<number>
   read(segment: Segment): Promise<Clusters>
-  /** What `hashClusters` would return, without transferring the data. */
-  hash(segment: Segment): Promise<string>
+  /** What `hashPieces` would return, without transferring the data. vSphere cannot do that. */
+  readonly hash?: (segment: Segment) => Promise<readonly string[]>
+  /** Changes with every write to the disk. Undefined if the source has no such evidence. */
+  version(): Promise<string | undefined>
 }
 
 const ZEROS = Buffer.alloc(CLUSTER_BYTES)
+const ZERO_PIECE_HASH = hash('sha256', Buffer.alloc(PIECE_BYTES))
 const QCOW2 = { magic: 'QFI\xfb', l1Pointer: 40, offsetMask: 0xff_ffff_ffff_fe00n } as const
 
 /** The segments between two offsets. */
@@ -72,18 +79,34 @@ export function joinClusters(clusters: Clusters): Buffer {
   return Buffer.concat(clusters.map((cluster) => cluster ?? ZEROS))
 }
 
-/** The SHA-256 of the content; empty if it is all zeros. */
-export function hashClusters(clusters: Clusters): string {
-  if (!clusters.some(Boolean)) return ''
+/** The SHA-256 of each piece. */
+export function hashPieces(clusters: Clusters): string[] {
+  const perPiece = PIECE_BYTES / CLUSTER_BYTES
+  return Array.from({ length: Math.ceil(clusters.length / perPiece) }, (_, index) => {
+    const piece = clusters.slice(index * perPiece, (index + 1) * perPiece)
+    if (piece.length === perPiece && !piece.some(Boolean)) return ZERO_PIECE_HASH
 
-  const hash = createHash('sha256')
-  for (const cluster of clusters) hash.update(cluster ?? ZEROS)
-  return hash.digest('hex')
+    const sha256 = createHash('sha256')
+    for (const cluster of piece) sha256.update(cluster ?? ZEROS)
+    return sha256.digest('hex')
+  })
+}
+
+/** A segment of zeros. */
+export function emptyClusters(segment: Segment): Clusters {
+  return clustersOf(segment, () => undefined)
+}
+
+/** The clusters of a segment's content. */
+export function clustersIn(content: Buffer): Clusters {
+  return clustersOf({ offsetBytes: 0, lengthBytes: content.length }, (index) =>
+    content.subarray(index * CLUSTER_BYTES, (index + 1) * CLUSTER_BYTES),
+  )
 }
 
 /** The checksum of a disk up to the end of the next segment. */
-export function extendChecksum(checksum: string, segmentHash: string): string {
-  return createHash('sha256').update(`${checksum} ${segmentHash}`).digest('hex')
+export function extendChecksum(checksum: string, pieceHashes: readonly string[]): string {
+  return hash('sha256', `${checksum} ${pieceHashes}`)
 }
 
 /** Splits a segment into chunks that cover it, with adjacent clusters in one extent. */
@@ -112,11 +135,14 @@ export function* chunksOf(segment: Segment, clusters: Clusters): Generator<Impor
 /** A disk that starts with `content`, and has zeros after it. */
 export function bufferReader(content: Buffer, sizeBytes: number): DiskReader {
   const disk = Buffer.concat([content], sizeBytes)
-  const read = async (segment: Segment): Promise<Clusters> =>
-    clustersOf(segment, (index) => {
-      const start = segment.offsetBytes + index * CLUSTER_BYTES
-      return disk.subarray(start, start + CLUSTER_BYTES)
-    })
+  const read = async ({ lengthBytes, offsetBytes }: Segment): Promise<Clusters> =>
+    clustersIn(disk.subarray(offsetBytes, offsetBytes + lengthBytes))
 
-  return { sizeBytes, read, hash: (segment) => read(segment).then(hashClusters) }
+  return {
+    sizeBytes,
+    transferBytes: async () => content.length,
+    read,
+    hash: (segment) => read(segment).then(hashPieces),
+    version: async () => hash('sha256', disk),
+  }
 }

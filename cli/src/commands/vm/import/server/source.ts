@@ -1,8 +1,9 @@
-/** What an import needs to know about a Proxmox or libvirt server and its VMs. */
+/** What an import needs to know about a server and its VMs. */
+import type { DiskReader } from './segments.ts'
 
 /** A disk image, as the VM's configuration names it. */
 export interface ImageRef {
-  /** A path, a Proxmox volume ID, or a volume of a libvirt pool. */
+  /** A path, a Proxmox volume ID, a volume of a libvirt pool, or the key of a vSphere disk. */
   readonly name: string
   readonly pool?: string | undefined
   /** Never probed, because a guest can write any header to its raw disk. */
@@ -46,8 +47,12 @@ export interface OtherBootDevice {
 /** A network interface. */
 export interface SourceInterface {
   readonly name: string
-  /** A bridge, a libvirt network or a host interface. */
+  /** A bridge, a libvirt network, a host interface or a port group. */
   readonly bridge: string
+  /** A port group has one VLAN, so its name is enough for `--map-network`. */
+  readonly isPortGroup?: boolean
+  /** The guest has a virtio driver, although its adapter is another. */
+  readonly prefersVirtio?: boolean
   readonly vlan: number | undefined
   readonly macAddress: string
   readonly model: string
@@ -64,6 +69,7 @@ export type FirmwareKind = 'bios' | 'uefi' | 'uefi-secure-boot'
 export interface SourceVm {
   /** Empty if it has none. */
   readonly uuid: string
+  readonly notes?: string
   readonly vcpus: number
   readonly memoryBytes: number
   /** The UEFI variables have the last word on Secure Boot. */
@@ -93,7 +99,7 @@ export interface SourceVm {
 
 /** A VM in the server's list. */
 export interface ListedVm {
-  /** The VMID, or libvirt's UUID. */
+  /** The VMID, libvirt's UUID, or vSphere's object ID. */
   readonly id: string
   readonly name: string
 }
@@ -104,6 +110,21 @@ export interface SourceServer {
   describe(id: string): Promise<SourceVm>
   /** Why the VM's disks are not at rest, and what to do; undefined if it is shut down. */
   whyNotStopped(id: string): Promise<string | undefined>
+  /** A disk of the VM. It is readable until the options' `cleanup` is disposed. */
+  open(id: string, image: ImageRef, options: OpenOptions): Promise<DiskReader>
+  /** The start of a variable store or of a TPM's state; empty if the file does not exist. */
+  readFirmware(image: ImageRef, options: OpenOptions): Promise<Buffer>
+}
+
+/** How to open an image. */
+export interface OpenOptions {
+  readonly cleanup: AsyncDisposableStack
+  /** Reads although the VM may be writing. */
+  readonly isWarm: boolean
+}
+
+/** A server whose images qemu-img reads over SSH. */
+export interface QemuServer extends Omit<SourceServer, 'open' | 'readFirmware'> {
   /** The image is readable until `cleanup` is disposed. */
   locate(image: ImageRef, cleanup: AsyncDisposableStack): Promise<ImageLocation>
 }

@@ -6,17 +6,20 @@ import {
 } from '@keelson/shared/api'
 import { attempts, sleep, untilAnswered } from '@keelson/shared/runtime'
 import type { Session } from '../../../../verb/index.ts'
+import type { Segment } from './segments.ts'
 
 export interface ImportUpload {
   /** Resolves once the chunk is durable. Waits for a node as long as the operation does. */
   write(disk: string, chunk: ImportChunk): Promise<void>
+  /** The hashes of the pieces that the volume holds; none if its node is too old for that. */
+  hash(disk: string, segment: Segment): Promise<readonly string[]>
   record(progress: ImportProgress): Promise<void>
   /** Tries once, and never throws. */
   tryRecord(progress: ImportProgress): Promise<void>
   complete(disks: ImportProgress[]): Promise<void>
 }
 
-const { recordImportProgress, writeImportChunk } = VirtualMachineServiceService
+const { hashImportRange, recordImportProgress, writeImportChunk } = VirtualMachineServiceService
 const RETRY_MS = 1_000
 const COORDINATOR_PATIENCE_MS = 120_000
 /** The coordinator waits a minute for the node, and the client's link may be slow. */
@@ -40,17 +43,27 @@ export async function openUpload(
     await client.call(recordImportProgress, { ...ids, disks, complete })
   }
 
+  /** Repeats a call for as long as its answer says that the node is being waited for. */
+  async function untilDone<T extends { message: string }>(call: () => Promise<T>): Promise<T> {
+    for (;;) {
+      const answer = await retrying(call)
+      if (answer.message === '') return answer
+
+      session.progress.show(`${ids.name}: ${answer.message}`)
+      await sleep(clock, RETRY_MS, signal)
+    }
+  }
+
   return {
     async write(disk, chunk) {
-      for (;;) {
-        const { message, written } = await retrying(() =>
-          client.call(writeImportChunk, { ...ids, disk, chunk }, WRITE_TIMEOUT_MS),
-        )
-        if (written) return
-
-        session.progress.show(`${ids.name}: ${message}`)
-        await sleep(clock, RETRY_MS, signal)
-      }
+      await untilDone(() =>
+        client.call(writeImportChunk, { ...ids, disk, chunk }, WRITE_TIMEOUT_MS),
+      )
+    },
+    async hash(disk, { lengthBytes, offsetBytes }) {
+      const range = { offsetBytes: BigInt(offsetBytes), lengthBytes: BigInt(lengthBytes) }
+      const request = { ...ids, disk, ...range }
+      return (await untilDone(() => client.call(hashImportRange, request, WRITE_TIMEOUT_MS))).hashes
     },
     record: (progress) => retrying(() => record([progress], false)),
     tryRecord: (progress) => record([progress], false).catch(() => undefined),

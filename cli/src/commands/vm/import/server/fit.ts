@@ -1,0 +1,89 @@
+/** Asks the scheduler whether all VMs of a dry run fit together, and words its answer. */
+import {
+  type AddedNodes,
+  ImportVirtualMachineRequest,
+  type PlanImportsResponse,
+  VirtualMachineServiceService,
+} from '@keelson/shared/api'
+import { isCode, KeelsonError } from '@keelson/shared/errors'
+import { plural, qualifiedName } from '@keelson/shared/model'
+import type { Field } from '../../../../output/index.ts'
+import type { ImportContext } from './plan.ts'
+import type { ImportReport } from './report.ts'
+
+/** The scheduler places the estate several times to count the nodes that it lacks. */
+const PLAN_TIMEOUT_MS = 600_000
+
+/**
+ * Adds each VM's node or problem to its report. VMs with other problems count too, because those
+ * will be solved. Undefined for a tenant, who may not see the cluster's capacity.
+ */
+export async function planEstate(
+  { flags, session, tenant }: ImportContext,
+  reports: readonly ImportReport[],
+): Promise<PlanImportsResponse | undefined> {
+  const planned = reports.filter(({ spec, virtualMachine }) => spec ?? virtualMachine)
+  const imports = planned.map(({ labels, name, spec }) =>
+    ImportVirtualMachineRequest.fromPartial({
+      name: qualifiedName(tenant, name),
+      tenant,
+      labels,
+      spec: spec && { ...spec, cloudInit: undefined, description: undefined },
+    }),
+  )
+
+  session.progress.show(`placing ${plural(imports.length, 'VM')}`)
+
+  const client = await session.client()
+  const request = { imports, startEach: flags.start }
+  const plan = await client
+    .call(VirtualMachineServiceService.planImports, request, PLAN_TIMEOUT_MS)
+    .catch((error) => (isCode(error, 'PERMISSION_DENIED') ? undefined : Promise.reject(error)))
+  if (!plan) session.progress.warn('only an administrator can check that the VMs fit together')
+
+  for (const [index, { node, problem }] of plan?.imports.entries() ?? []) {
+    const report = planned[index]!
+    report.node = node
+    if (problem === '' || report.error) continue
+
+    report.result = 'not imported'
+    report.error = new KeelsonError('RESOURCE_EXHAUSTED', `beside the other VMs: ${problem}`)
+  }
+
+  return plan
+}
+
+/** The lines below the table of a dry run. */
+export function fitFields(plan: PlanImportsResponse): Field[] {
+  const { brokenGuarantee, imports, toFit, toKeepReserve } = plan
+  const placed = imports.filter(({ node }) => node !== '')
+  const short = Map.groupBy(
+    imports.filter(({ runsOut }) => runsOut !== ''),
+    ({ runsOut }) => runsOut,
+  )
+
+  const fields: Field[] = [['Placed', `${placed.length} of ${plural(imports.length, 'VM')}`]]
+  if (short.size > 0) {
+    const lacks = Array.from(short, ([filter, vms]) => `${filter} (${plural(vms.length, 'VM')})`)
+    fields.push(['Runs out', lacks.join(', ')], ['To fit', describeAdded(toFit)])
+  }
+
+  if (short.size === 0) {
+    fields.push(['N+1 reserve', brokenGuarantee ? `no; ${brokenGuarantee}` : 'yes'])
+  }
+
+  if (short.size > 0 || brokenGuarantee) {
+    fields.push([
+      'For the reserve',
+      `an enforced N+1 guarantee, and ${describeAdded(toKeepReserve)}`,
+    ])
+  }
+
+  return fields
+}
+
+function describeAdded(added: AddedNodes | undefined): string {
+  if (!added) return 'other nodes than the present ones, or other VMs'
+  if (added.like.length === 0) return 'no more nodes'
+  return `${plural(added.like.length, 'more node')} like ${[...new Set(added.like)].join(', ')}`
+}
