@@ -1,6 +1,6 @@
 /**
- * Builds the records of a large cluster: each node has hardware, volumes and ten running VMs. A few nodes
- * go through the coordinator's decisions; the rest are renamed copies.
+ * Builds the records of a large cluster: each node has hardware, volumes and ten running VMs. A few
+ * nodes go through the coordinator's decisions; the rest are renamed copies.
  */
 import { simulateHardware } from '@keelson/agent/sim'
 import { type Command, decide, staleAssignments } from '@keelson/coordinator/kinds'

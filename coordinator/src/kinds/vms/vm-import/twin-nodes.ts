@@ -20,7 +20,8 @@ export function twinsOf(state: StateView, count: number): string[] {
 /** The records of `count` twins, with their pools, hardware and bridges. */
 export function twinWrites(state: StateView, count: number): Write[] {
   return twinsOf(state, count).flatMap((original, index): Write[] => {
-    const node = `added.${index + 1}`
+    // Ties between nodes go by their order, and new servers mostly have the last names.
+    const node = `~${String(index).padStart(2, '0')}`
     const twin = newNodes(state, { names: [node], profile: `like:${original}`, labels: {} })
     const bridges = state.table('ovsBridge')
 

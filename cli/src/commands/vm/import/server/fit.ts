@@ -1,13 +1,11 @@
-/** Asks the scheduler whether all VMs of a dry run fit together, and words its answer. */
+/** Asks the scheduler whether all VMs of a dry run fit together. */
 import {
-  type AddedNodes,
   ImportVirtualMachineRequest,
   type PlanImportsResponse,
   VirtualMachineServiceService,
 } from '@keelson/shared/api'
 import { isCode, KeelsonError } from '@keelson/shared/errors'
 import { plural, qualifiedName } from '@keelson/shared/model'
-import type { Field } from '../../../../output/index.ts'
 import type { ImportContext } from './plan.ts'
 import type { ImportReport } from './report.ts'
 
@@ -23,7 +21,7 @@ export async function planEstate(
   reports: readonly ImportReport[],
 ): Promise<PlanImportsResponse | undefined> {
   const planned = reports.filter(({ spec, virtualMachine }) => spec ?? virtualMachine)
-  const imports = planned.map(({ labels, name, spec }) =>
+  const imports = planned.map(({ labels = {}, name, spec }) =>
     ImportVirtualMachineRequest.fromPartial({
       name: qualifiedName(tenant, name),
       tenant,
@@ -51,39 +49,4 @@ export async function planEstate(
   }
 
   return plan
-}
-
-/** The lines below the table of a dry run. */
-export function fitFields(plan: PlanImportsResponse): Field[] {
-  const { brokenGuarantee, imports, toFit, toKeepReserve } = plan
-  const placed = imports.filter(({ node }) => node !== '')
-  const short = Map.groupBy(
-    imports.filter(({ runsOut }) => runsOut !== ''),
-    ({ runsOut }) => runsOut,
-  )
-
-  const fields: Field[] = [['Placed', `${placed.length} of ${plural(imports.length, 'VM')}`]]
-  if (short.size > 0) {
-    const lacks = Array.from(short, ([filter, vms]) => `${filter} (${plural(vms.length, 'VM')})`)
-    fields.push(['Runs out', lacks.join(', ')], ['To fit', describeAdded(toFit)])
-  }
-
-  if (short.size === 0) {
-    fields.push(['N+1 reserve', brokenGuarantee ? `no; ${brokenGuarantee}` : 'yes'])
-  }
-
-  if (short.size > 0 || brokenGuarantee) {
-    fields.push([
-      'For the reserve',
-      `an enforced N+1 guarantee, and ${describeAdded(toKeepReserve)}`,
-    ])
-  }
-
-  return fields
-}
-
-function describeAdded(added: AddedNodes | undefined): string {
-  if (!added) return 'other nodes than the present ones, or other VMs'
-  if (added.like.length === 0) return 'no more nodes'
-  return `${plural(added.like.length, 'more node')} like ${[...new Set(added.like)].join(', ')}`
 }

@@ -24,7 +24,7 @@ import type { BootCheck } from '../boot-check.ts'
 import { FIRMWARE } from '../spec.ts'
 import type { Verification } from './copy.ts'
 import type { Estimate } from './estimate.ts'
-import { fitFields } from './fit.ts'
+import { fitFields } from './fit-summary.ts'
 import type { ListedVm } from './source.ts'
 
 /** What has happened to one VM. */

@@ -1,4 +1,4 @@
-/** Opens a disk of a vSphere VM: by ranges of its file if that works, and otherwise by an export. */
+/** Opens a disk of a vSphere VM: by ranges of its file if that works, or else by an export. */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { XmlElement } from '@rgrove/parse-xml'
 import { wholeMib } from '../../spec.ts'
@@ -38,7 +38,7 @@ export async function openVsphereDisk(
   const capacityBytes =
     Number(textAt(disk, 'capacityInBytes')) || 1024 * Number(textAt(disk, 'capacityInKB'))
 
-  // A disk with a parent is the delta of a snapshot, and one with an object ID is on vSAN or a vVol.
+  // A disk with a parent is a snapshot's delta, and one with an object ID is on vSAN or a vVol.
   const isFlat =
     typeOf(backing) === 'VirtualDiskFlatVer2BackingInfo' &&
     all(backing, 'parent').length === 0 &&

@@ -53,7 +53,7 @@ export function unreachable({ host }: URL, error: unknown): KeelsonError {
   return new KeelsonError('UNAVAILABLE', `the connection to ${host} failed: ${message || code}`)
 }
 
-/** The fingerprint to hold the server to: the given one, one that a CA signs, or a confirmed one. */
+/** The fingerprint to hold the server to: a given one, one that a CA signs, or a confirmed one. */
 export async function trustCertificate(
   { ask, signal }: Terminal,
   url: URL,
