@@ -7,6 +7,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest'
 import { type GuestCluster, startGuestCluster } from './host.ts'
 
 const MIB = 2 ** 20
+const KEELSON = join(import.meta.dirname, '../../keelson')
 
 let cluster: GuestCluster
 let sshd: SshServer
@@ -21,7 +22,13 @@ const counter = (): number =>
 function run(name: string, ...flags: string[]) {
   const login = ['--identity-file', sshd.keyFile, '--host-key', sshd.fingerprint]
   const from = ['--from', `ssh://root@127.0.0.1:${sshd.address.port}`, ...login, '--source', 'old']
-  return cluster.keelson('vm', 'import', name, ...from, ...flags, '-o', 'json', '--timeout', '4m')
+  const words = ['vm', 'import', name, ...from, ...flags, '-o', 'json', '--timeout', '4m']
+  const env = { KEELSON_CONFIG: join(cluster.directory, 'config.yaml') }
+  return cluster.run(
+    '/bin/sh',
+    ['-c', 'echo $$ >"$0"; exec "$@"', path('pid'), KEELSON, ...words],
+    env,
+  )
 }
 
 async function startSource(): Promise<void> {
@@ -58,7 +65,7 @@ beforeAll(async () => {
     virsh: `shift 4; exec /usr/bin/virsh --quiet --readonly --connect '${cluster.libvirt.uri}' "$@"`,
     'qemu-img': `if [ $1 = convert ] && [ -e ~/kill-at ]; then
         echo >>~/steps
-        [ $(wc -l <~/steps) -lt $(cat ~/kill-at) ] || pkill -KILL -f "vm import.*:\${SSH_CONNECTION##* } "
+        [ $(wc -l <~/steps) -lt $(cat ~/kill-at) ] || kill -KILL $(cat ~/pid)
       fi
       exec /usr/bin/qemu-img "$@"`,
   }
