@@ -75,14 +75,21 @@ it('200 VMs that fit one by one but not together are refused, as they then are',
   const refused = plan.imports.filter(({ problem }) => problem)
   expect(new Set(refused.map(({ runsOut }) => runsOut))).toEqual(new Set(['memory']))
   expect(await place(cluster, vms)).toEqual(placedIn(plan))
+})
 
-  // As many nodes as it names are enough, and one less is not.
-  const needed = cluster.agents.length + plan.toFit!.like!.length
-  expect(plan.toKeepReserve!.like!.length).toBeGreaterThan(plan.toFit!.like!.length)
+it('as many more nodes as the plan names are enough for VMs that start at once, and one less is not', async () => {
+  await using cluster = await startCluster({ checked: false })
+  const vms = estate(50, 12_000)
+  const { toFit, toKeepReserve } = await planOf(cluster, vms, true)
+  const needed = cluster.agents.length + toFit!.like!.length
+  expect(toKeepReserve!.like!.length).toBeGreaterThan(toFit!.like!.length)
 
   for (const nodeCount of [needed - 1, needed]) {
     await using larger = await startCluster({ checked: false, nodeCount })
-    expect((await place(larger, vms)).length === 200, `${nodeCount}`).toBe(nodeCount === needed)
+    let running = 0
+    for (const vm of vms) running += (await place(larger, [vm])).length
+
+    expect(running === vms.length, `${nodeCount} nodes`).toBe(nodeCount === needed)
   }
 })
 
