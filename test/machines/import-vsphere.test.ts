@@ -18,6 +18,9 @@ const NIC = `<device xsi:type="VirtualVmxnet3"><key>4000</key>
   <connectable><startConnected>true</startConnected></connectable>
   <addressType>manual</addressType><macAddress>${MAC}</macAddress></device>`
 
+const ENCRYPTED = `<backing><crypto xsi:type="CryptoSpecEncrypt">
+  <cryptoKeyId><keyId>k</keyId></cryptoKeyId></crypto></backing>`
+
 let cluster: GuestCluster
 let vsphere: Vsphere
 let disks: string[]
@@ -88,7 +91,9 @@ describe.skipIf(lacksParts('imports from vSphere', 'vcsim'))('an import from vSp
     const settings = `<version>vmx-19</version><uuid>42010203-0405-0607-0809-0a0b0c0d0e0f</uuid>
       <annotation>=1+1 &lt;b&gt;</annotation>`
 
-    await vsphere.createVm({ name: 'ERP %2f prod', disks: [cluster.image, ...disks], settings })
+    const id = await vsphere.createVm({ name: 'erp', disks: [cluster.image, ...disks], settings })
+    await vsphere.act(id, 'Rename_Task', '<newName>ERP %2f prod</newName>')
+
     const report = await ok('erp-prod')
     expect(report).toMatchObject({ source: { name: 'ERP / prod' }, verifiedBy: 'unchanged source' })
     expect(report.virtualMachine.spec).toMatchObject({
@@ -202,7 +207,7 @@ describe.skipIf(lacksParts('imports from vSphere', 'vcsim'))('an import from vSp
     await using esx = await startVsphere(join(cluster.directory, 'esx'), true)
     const special = [
       diskDevice(1, MIB, '<sharing>sharingMultiWriter</sharing>'),
-      diskDevice(2, MIB, '<keyId><keyId>k</keyId></keyId>'),
+      diskDevice(2, MIB) + ENCRYPTED,
       diskDevice(3, MIB).replace('FlatVer2', 'RawDiskMappingVer1'),
     ]
 
@@ -214,12 +219,12 @@ describe.skipIf(lacksParts('imports from vSphere', 'vcsim'))('an import from vSp
       /other VMs can write.*encrypted.*raw device mapping.*--skip-disk scsi0-3/s,
     )
     expect(stdout).toContain("--map-network 'VM Network=NETWORK'")
+    expect(stdout).toMatch(/N\+1 reserve: +no; VM "odd" has a disk with one replica/)
 
     const mapping = ['--map-network', 'VM Network=none']
-    const csv = (await run('--all --dry-run -o csv --link-speed 100Mbit', esx.flags, ...mapping))
-      .stdout
-
-    expect(csv).toContain("odd,'=odd,")
+    const line = '--all --dry-run -o csv --link-speed 100Mbit'
+    const { stderr, stdout: csv } = await run(line, esx.flags, ...mapping)
+    expect(csv, stderr).toContain("odd,'=odd,")
     expect(csv).toMatch(/^web,web,[^,]+,would be imported,e2e,1,201326592,\d+,78644224,7,,/m)
 
     expect(

@@ -1,9 +1,10 @@
 /** A warm import from real libvirt, whose guest writes all the while. */
 import { execFileSync } from 'node:child_process'
-import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
+import { chmodSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type SshServer, startSshServer } from '@keelson/shared/testing'
 import { afterAll, beforeAll, expect, it } from 'vitest'
+import { temporaryDirectory } from '../programs/index.ts'
 import { type GuestCluster, startGuestCluster } from './host.ts'
 
 const MIB = 2 ** 20
@@ -11,8 +12,9 @@ const KEELSON = join(import.meta.dirname, '../../keelson')
 
 let cluster: GuestCluster
 let sshd: SshServer
+let source: Awaited<ReturnType<typeof temporaryDirectory>>
 
-const path = (name: string): string => join(cluster.directory, 'source', name)
+const path = (name: string): string => join(source.path, name)
 const qemu = (line: string): string =>
   execFileSync('sh', ['-ec', line], { cwd: path('') }).toString()
 
@@ -59,7 +61,11 @@ async function runWithKills(name: string, ...flags: string[]) {
 
 beforeAll(async () => {
   cluster = await startGuestCluster()
-  mkdirSync(path('bin'), { recursive: true })
+
+  // The source's QEMU has a user of its own.
+  source = await temporaryDirectory()
+  chmodSync(source.path, 0o755)
+  mkdirSync(path('bin'))
 
   const scripts = {
     virsh: `shift 4; exec /usr/bin/virsh --quiet --readonly --connect '${cluster.libvirt.uri}' "$@"`,
@@ -89,6 +95,7 @@ beforeAll(async () => {
 afterAll(async () => {
   await sshd?.stop()
   await cluster?.[Symbol.asyncDispose]()
+  await source?.[Symbol.asyncDispose]()
 })
 
 it('equals the stopped source although it is killed at each step, and sends about what has changed', async () => {

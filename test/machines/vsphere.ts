@@ -32,7 +32,6 @@ export interface Vsphere extends AsyncDisposable {
 
 export const PASSWORD = 'p<a&ss "wörd'
 
-const USER = 'reader@vsphere.local'
 const CONTROLLER = `<device xsi:type="ParaVirtualSCSIController"><key>1000</key>
   <busNumber>0</busNumber><sharedBus>noSharing</sharedBus></device>`
 
@@ -51,7 +50,8 @@ export async function startVsphere(directory: string, isEsx = false): Promise<Vs
   const port = await freePort()
   const model = isEsx ? ['-esx'] : ['-folder=1', '-cluster=0']
   const options = ['-l', `127.0.0.1:${port}`, '-tls=false', '-vm=0', ...model]
-  const login = ['-username', USER, '-password', PASSWORD]
+  const user = isEsx ? 'reader' : 'reader@vsphere.local'
+  const login = ['-username', 'reader', '-password', PASSWORD]
   const child = spawn(
     'setpriv',
     ['--pdeathsig', 'KILL', suppliedPart('vcsim'), ...options, ...login],
@@ -121,7 +121,7 @@ export async function startVsphere(directory: string, isEsx = false): Promise<Vs
     'Login',
     'SessionManager',
     valueIn(content, 'sessionManager'),
-    `<userName>${USER}</userName><password>${password}</password>`,
+    `<userName>${user}</userName><password>${password}</password>`,
   )
 
   const folder = valueIn(await read('Datacenter', await first('Datacenter'), 'vmFolder'), 'val')
@@ -141,7 +141,7 @@ export async function startVsphere(directory: string, isEsx = false): Promise<Vs
   }
 
   const proxy = await startVsphereProxy(port, exportDisks)
-  const from = `--from vsphere://${USER}@127.0.0.1:${proxy.port}`
+  const from = `--from vsphere://${user}@127.0.0.1:${proxy.port}`
 
   return {
     flags: `${from} --password-file ${join(directory, 'pw')} --fingerprint ${proxy.fingerprint}`,

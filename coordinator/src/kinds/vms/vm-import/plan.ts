@@ -146,7 +146,7 @@ function* attempt(base: StateView, estate: Estate, changes: readonly Write[]): S
     }
   })
 
-  return { imports, brokenGuarantee: firstBrokenGuarantee(trial) }
+  return { imports, brokenGuarantee: firstUnreplicated(trial, vms) ?? firstBrokenGuarantee(trial) }
 }
 
 /** By the time that a VM starts, its nodes have created its replicas. */
@@ -187,6 +187,17 @@ function lastFilter({ funnel, parts = [] }: PlacementReport): string {
 
   const drops = funnel.filter((step, index) => step.remaining < (funnel[index - 1]?.remaining ?? 0))
   return drops.at(-1)?.filter ?? 'placement'
+}
+
+/** No guarantee covers such a VM, but it does not survive the loss of its node either. */
+function firstUnreplicated(state: StateView, vms: readonly PlannedVm[]): string | undefined {
+  const found = vms.find(({ name }) =>
+    state.virtualMachines
+      .get(name)
+      ?.status.disks.some(({ volume }) => state.volumes.get(volume)?.spec.replicas === 1),
+  )
+
+  return found && `VM "${found.name}" has a disk with one replica`
 }
 
 /** The loss of any one node is checked even if no policy guarantees it. */

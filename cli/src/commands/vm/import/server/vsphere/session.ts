@@ -62,7 +62,10 @@ export async function logIn(
 
   const call: VsphereSession['call'] = async (method, target, args = {}) => {
     const body = encodeFields({ [`${method} xmlns="urn:vim25"`]: { _this: target, ...args } })
-    const headers = { 'content-type': 'text/xml; charset=utf-8', soapaction: action, cookie }
+
+    // A login within a session that still exists is refused.
+    const session = method !== 'Login' && cookie !== '' && { cookie }
+    const headers = { 'content-type': 'text/xml; charset=utf-8', soapaction: action, ...session }
     const response = await https.send(
       sdk,
       headers,
