@@ -222,7 +222,7 @@ describe.skipIf(lacksParts('imports from vSphere', 'vcsim'))('an import from vSp
     expect(stdout).toMatch(/N\+1 reserve: +no; VM "odd" has a disk with one replica/)
 
     const mapping = ['--map-network', 'VM Network=none']
-    const line = '--all --dry-run -o csv --link-speed 100Mbit'
+    const line = '--all --dry-run -o csv --link-speed 100Mbit/s'
     const { stderr, stdout: csv } = await run(line, esx.flags, ...mapping)
     expect(csv, stderr).toContain("odd,'=odd,")
     expect(csv).toMatch(/^web,web,[^,]+,would be imported,e2e,1,201326592,\d+,78644224,7,,/m)

@@ -73,6 +73,7 @@ export interface ImportedChunk {
   readonly offsetBytes: number
   readonly lengthBytes: number
   readonly extents: readonly { readonly offsetBytes: number; readonly data: Uint8Array }[]
+  readonly session?: string
   /** The range is to be hashed, and not written. */
   readonly isHashedOnly?: boolean
 }

@@ -16,6 +16,6 @@ export const IMPORT_HASH_CAPABILITY = 'volumeImportHash'
 /** The item "volumeImport" has its volume's UID. It is Absent once the last write has ended. */
 export const volumeImport = {
   noun: 'volume import',
-  spec: v.object({}),
+  spec: v.object({ session: v.optional(v.string()) }),
   status: v.object({}),
 } as const

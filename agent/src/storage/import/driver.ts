@@ -3,7 +3,8 @@
  * state names are written, so a late chunk cannot reach the disk of a guest.
  */
 import { errorChain } from '@keelson/shared/errors'
-import { IMPORT_CHUNK, IMPORT_HASH_CAPABILITY } from '@keelson/shared/node-items'
+import type { DesiredItem } from '@keelson/shared/model'
+import { decodeItem, IMPORT_CHUNK, IMPORT_HASH_CAPABILITY } from '@keelson/shared/node-items'
 import { sleep } from '@keelson/shared/runtime'
 import type {
   DriverContext,
@@ -23,7 +24,13 @@ const RETRY_MS = 1_000
 /** A device stays open while writes overlap, because udev probes it at each close. */
 interface OpenVolume {
   readonly device: Promise<BlockDevice>
+  /** Of the client whose chunks are being written. */
+  readonly session: string
   writers: number
+}
+
+function sessionOf(spec: DesiredItem['spec']): string {
+  return decodeItem('volumeImport', 'spec', spec).session ?? ''
 }
 
 /**
@@ -35,14 +42,16 @@ export function createImportDriver(
   { clock, log, signal: stopped, storage, wake }: DriverContext,
 ): ItemDriver<'volumeImport'> {
   const openVolumes = new Map<string, OpenVolume>()
-  let writableUids: ReadonlySet<string> = new Set()
+  /** The session that may write, by the volume's UID. */
+  let sessions: ReadonlyMap<string, string> = new Map()
   let polling: AbortController | undefined
   let workers: Promise<unknown> = Promise.resolve()
 
   /** Opens a volume's device for a write. Concurrent writes share one open device. */
-  function acquireVolume(volumeUid: string, path: string): OpenVolume {
+  function acquireVolume(volumeUid: string, path: string, session: string): OpenVolume {
     const volume = openVolumes.get(volumeUid) ?? {
       device: openBlockDevice(path, 'write'),
+      session,
       writers: 0,
     }
 
@@ -60,7 +69,7 @@ export function createImportDriver(
     await volume.device.then((device) => device[Symbol.asyncDispose]()).catch(() => undefined)
 
     // If the import was removed meanwhile, its removal can now be reported as complete.
-    if (!writableUids.has(volumeUid)) wake(volumeUid)
+    if (!sessions.has(volumeUid)) wake(volumeUid)
   }
 
   /**
@@ -68,11 +77,15 @@ export function createImportDriver(
    * without an error if its volume is not being imported or is not writable on this node.
    */
   async function write(chunk: ImportedChunk, buffer: Buffer): Promise<ImportedChunkResult> {
-    const { id, volumeUid } = chunk
-    const path = writableUids.has(volumeUid) && storage?.writableDevice(volumeUid)
+    const { id, session = '', volumeUid } = chunk
+
+    // A late chunk of a replaced client would change what its successor has compared or written.
+    const isBusy = (openVolumes.get(volumeUid)?.session ?? session) !== session
+    const path =
+      sessions.get(volumeUid) === session && !isBusy && storage?.writableDevice(volumeUid)
     if (!path) return { id, written: false, error: '' }
 
-    const volume = acquireVolume(volumeUid, path)
+    const volume = acquireVolume(volumeUid, path, session)
     try {
       const device = await volume.device
       if (chunk.isHashedOnly) {
@@ -113,9 +126,9 @@ export function createImportDriver(
     capabilities: () => ['volumeImport', IMPORT_HASH_CAPABILITY],
     accept(items) {
       const present = [...items.values()].filter(({ desired }) => desired.intent === 'Present')
-      writableUids = new Set(present.map(({ desired }) => desired.uid))
+      sessions = new Map(present.map(({ desired: { spec, uid } }) => [uid, sessionOf(spec)]))
 
-      if (writableUids.size === 0) {
+      if (sessions.size === 0) {
         polling?.abort()
         polling = undefined
       } else if (!polling) {

@@ -9,7 +9,7 @@ import { createPollRelay } from '../../nodes/relay/index.ts'
 export interface ImportRelay {
   /** Undefined if the node has not answered in time. */
   send(
-    target: { readonly node: string; readonly uid: string },
+    target: { readonly node: string; readonly uid: string; readonly session: string },
     work: Pick<ImportWrite, 'chunk'> | Pick<ImportWrite, 'hashedRange'>,
     signal: AbortSignal,
   ): Promise<ImportWriteResult | undefined>
@@ -30,7 +30,7 @@ export function createImportRelay(clock: Clock): ImportRelay {
   )
 
   return {
-    async send({ node, uid }, work, signal) {
+    async send({ node, session, uid }, work, signal) {
       if (unanswered().filter(({ volumeUid }) => volumeUid === uid).length >= MAX_WRITES_PER_DISK) {
         throw new KeelsonError(
           'RESOURCE_EXHAUSTED',
@@ -39,7 +39,7 @@ export function createImportRelay(clock: Clock): ImportRelay {
       }
 
       const write = { chunk: undefined, hashedRange: undefined, ...work }
-      return send(node, { id: randomUUID(), volumeUid: uid, ...write }, signal)
+      return send(node, { id: randomUUID(), volumeUid: uid, session, ...write }, signal)
     },
     take,
     answer,

@@ -64,7 +64,7 @@ export function vmImportHandlers({
     if (stage === 'Preparing') return { message: 'waiting for the new volumes' }
 
     const result = isOnline(pipeline.state, target.node)
-      ? await relayOf(pipeline, clock).send(target, work, signal)
+      ? await relayOf(pipeline, clock).send({ ...target, session }, work, signal)
       : undefined
     if (result?.error) {
       throw new KeelsonError(

@@ -26,6 +26,7 @@ export const importWriteCodec = to.record<pb.ImportWrite, model.ImportWrite>({
   volumeUid: to.text,
   chunk: to.required(importChunkCodec),
   hashedRange: to.required(importChunkCodec),
+  session: to.text,
 })
 
 export const importWriteResultCodec = to.record<pb.ImportWriteResult, model.ImportWriteResult>({

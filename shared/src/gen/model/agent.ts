@@ -33,6 +33,8 @@ export interface ImportWrite {
   readonly chunk: ImportChunk
   /** Instead of a chunk: a range to hash, without extents. */
   readonly hashedRange: ImportChunk
+  /** The client's session. The node declines any but the one in its desired state. */
+  readonly session: string
 }
 
 /** The result of a write. */

@@ -63,7 +63,7 @@ export const importFlags = {
   waitForShutdown: toggle('wait until the source VM is shut down, and then import it'),
   linkSpeed: valueFlag(
     'rate',
-    'speed of the link to the source, for the downtime in a dry run (default: 1Gbit)',
+    'speed of the link to the source, for the downtime in a dry run (default: 1Gbit/s)',
     parseBitRate,
   ),
   ...sshLoginFlags,

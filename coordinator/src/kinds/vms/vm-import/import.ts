@@ -53,6 +53,11 @@ export function decideImportVm(
   const session = stamp.uid
   if (isImporting(existing)) {
     draft.put('virtualMachine', name, withImport(existing, { session }))
+
+    for (const { node } of existing.diskImport.disks) {
+      if (state.nodes.has(node)) draft.touchNode(node)
+    }
+
     const operation = state.runningOperation('VirtualMachineImport', subject)!.meta.name
     return draft.decision({ name, operation })
   }

@@ -16,7 +16,9 @@ export const onNodes: DirectOnNodes<'volumeImport'> = {
     }),
   desired(state, name) {
     const volume = state.volumes.get(name)
-    return volume && { uid: volume.meta.uid, spec: {} }
+    const vms = [...state.nodeIndex.vmsOf(name)].map((vm) => state.virtualMachines.get(vm))
+    const session = vms.find(isImporting)?.diskImport.session
+    return volume && { uid: volume.meta.uid, spec: { session } }
   },
   // Errors go to the client with the result of each chunk.
   observed: () => undefined,
