@@ -141,6 +141,7 @@ describe('an agent', () => {
       'early-countdown',
       'watchdog-service',
       'backupJob',
+      'backupBrowse',
       'wireguard',
     ]
 

@@ -1,4 +1,5 @@
 /** Which CLI commands send which API requests. A test runs each of them in the real CLI. */
+import { RESOURCE_NOUNS } from '@keelson/shared/model'
 import { cli, shellQuote, withJsonInput } from './shell.ts'
 
 export type Request = Readonly<Record<string, unknown>>
@@ -57,8 +58,15 @@ const quotaFlags = (quota: string): Record<string, string> => ({
   vms: `${quota}.virtualMachines`,
 })
 
+/** Every kind but operations has one. Those with flags are replaced below. */
+const DELETIONS = Object.entries(RESOURCE_NOUNS)
+  .filter(([resource]) => resource !== 'Operation')
+  .map(([resource, noun]) => [`Delete${resource}`, [named(`${noun} delete`)]])
+
 /** By method. The first form that expresses all of a request is taken. */
 export const COMMANDS: Readonly<Record<string, readonly CommandForm[]>> = {
+  ...Object.fromEntries(DELETIONS),
+
   CloneVirtualMachine: [
     on('virtualMachine', 'vm clone', {
       flags: { name: 'name', class: 'storageClass', snapshot: 'snapshot', start: 'start' },
@@ -66,7 +74,6 @@ export const COMMANDS: Readonly<Record<string, readonly CommandForm[]>> = {
   ],
   CreateVmSnapshot: [{ command: 'vm snapshot create', args: ['virtualMachine', 'name'] }],
   DeleteVirtualMachine: [named('vm delete', { flags: { 'keep-volumes': 'keepVolumes' } })],
-  DeleteVmSnapshot: [named('vm-snapshot delete')],
   MoveVirtualMachine: [
     named('vm migrate', {
       flags: {
@@ -126,8 +133,6 @@ export const COMMANDS: Readonly<Record<string, readonly CommandForm[]>> = {
     }),
   ],
   DeleteForeignVolume: [on('source', 'volume foreign delete', { flags: NODE })],
-  DeleteSnapshot: [named('snapshot delete')],
-  DeleteVolume: [named('volume delete')],
   DetachVolume: [ofVolume('volume detach')],
   MigrateVolume: [
     ofVolume('volume migrate', {
@@ -157,13 +162,11 @@ export const COMMANDS: Readonly<Record<string, readonly CommandForm[]>> = {
     named('image create --shared', { files: IMAGE_FILE, implies: { 'spec.private': false } }),
     named('image create', { flags: { tenant: 'tenant' }, files: IMAGE_FILE }),
   ],
-  DeleteImage: [named('image delete')],
   UpdateImage: [
     named('image update --private', { implies: { 'specPatch.private': true } }),
     named('image update --shared', { implies: { 'specPatch.private': false } }),
   ],
 
-  DeleteStorageClass: [named('class delete')],
   DeleteStoragePool: [named('pool delete', { flags: { ...NODE, ...LOST } })],
   RestoreStoragePool: [named('pool resume', { flags: NODE })],
   RevealRecoveryKey: [named('pool recovery-key show', { flags: NODE })],
@@ -180,9 +183,6 @@ export const COMMANDS: Readonly<Record<string, readonly CommandForm[]>> = {
       flags: { app: 'app', vm: 'virtualMachine', volume: 'volume', target: 'target', full: 'full' },
     }),
   ],
-  DeleteBackup: [named('backup delete')],
-  DeleteBackupTarget: [named('backup-target delete')],
-  DeleteSchedule: [named('schedule delete')],
   RestoreBackup: [
     on('backup', 'backup restore', {
       flags: { name: 'name', disk: 'disk', class: 'storageClass', start: 'start' },
@@ -205,11 +205,6 @@ export const COMMANDS: Readonly<Record<string, readonly CommandForm[]>> = {
   VerifyBackup: [named('backup verify')],
 
   DeleteBridge: [named('bridge delete', { flags: NODE })],
-  DeleteFloatingIp: [named('floating-ip delete')],
-  DeleteLoadBalancer: [named('load-balancer delete')],
-  DeleteNetwork: [named('network delete')],
-  DeleteRouter: [named('router delete')],
-  DeleteSecurityGroup: [named('security-group delete')],
   SetNetworkSecrets: [
     named('network update --bgp-password-file none', { implies: { bgpPassword: '' } }),
     named('network update', { files: { bgpPassword: ['bgp-password-file', 'password'] } }),
@@ -239,7 +234,6 @@ export const COMMANDS: Readonly<Record<string, readonly CommandForm[]>> = {
   CreateTenant: [
     named('tenant create', { flags: { parent: 'spec.parent', ...quotaFlags('spec.quota') } }),
   ],
-  DeleteSshKey: [named('ssh-key delete')],
   DeleteTenant: [
     named('tenant delete', { flags: { cascade: 'cascade', 'delete-backups': 'deleteBackups' } }),
   ],
@@ -259,7 +253,6 @@ export const COMMANDS: Readonly<Record<string, readonly CommandForm[]>> = {
     },
   ],
   DeleteJoinToken: [on('id', 'cluster join-token delete')],
-  DeleteNotificationTarget: [named('notification-target delete')],
   DeleteUserToken: [on('id', 'cluster token delete')],
   ForgetCoordinator: [on('address', 'cluster coordinator delete')],
   RetireCa: [{ command: 'cluster ca retire' }],

@@ -138,7 +138,7 @@ export function createGrpcTransport(options: GrpcTransportOptions): GrpcTranspor
       const { extents, lengthBytes, offsetBytes } = range
       return {
         id: write.id,
-        session: write.session,
+        session: write.session ?? '',
         isHashedOnly: !write.chunk,
         volumeUid: write.volumeUid,
         offsetBytes: Number(offsetBytes),

@@ -25,15 +25,15 @@ export const importWriteCodec = to.record<pb.ImportWrite, model.ImportWrite>({
   id: to.text,
   volumeUid: to.text,
   chunk: to.required(importChunkCodec),
-  hashedRange: to.required(importChunkCodec),
-  session: to.text,
+  hashedRange: to.optional(importChunkCodec),
+  session: to.optional(to.text),
 })
 
 export const importWriteResultCodec = to.record<pb.ImportWriteResult, model.ImportWriteResult>({
   id: to.text,
   written: to.bool,
   error: to.text,
-  hashes: to.texts,
+  hashes: to.unlessEmpty(to.texts),
 })
 
 export const stateFileMessageCodec = to.record<pb.StateFileMessage, model.StateFileMessage>({

@@ -32,9 +32,9 @@ export interface ImportWrite {
   /** The range and its data. */
   readonly chunk: ImportChunk
   /** Instead of a chunk: a range to hash, without extents. */
-  readonly hashedRange: ImportChunk
+  readonly hashedRange?: ImportChunk
   /** The client's session. The node declines any but the one in its desired state. */
-  readonly session: string
+  readonly session?: string
 }
 
 /** The result of a write. */
@@ -46,7 +46,7 @@ export interface ImportWriteResult {
   /** Why the write failed; empty if it succeeded, or if the volume is not writable yet. */
   readonly error: string
   /** For a range to hash: the SHA-256 of each MiB, in hexadecimal. */
-  readonly hashes: readonly string[]
+  readonly hashes?: readonly string[]
 }
 
 /** A request or answer, as shared/src/restic/relayed-files.ts defines them. */
