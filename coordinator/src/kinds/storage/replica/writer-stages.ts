@@ -238,12 +238,15 @@ function readsCurrentData(state: StateView, volume: Volume, replica: Replica): b
 
   // Local access promotes no replica on its peers' data. A running primary keeps its guest. With an
   // incomplete disk, DRBD would also read from a stale peer that is connected beside a current one.
-  // A replica that is being created reports no disk either, but is about to attach an empty one.
-  const hasFailedDisk = replica.replication?.disk === 'Diskless' && replica.phase !== 'Pending'
-  const needsOwnData = hasLocalAccess(state, volume) || !hasFailedDisk
+  const needsOwnData = hasLocalAccess(state, volume) || !hasFailedDisk(replica)
   if (!own && !isPrimary && isDiskful(replica) && needsOwnData) return false
 
   return (own ? [own] : sources).some((source) => isCurrent(state, judged, source))
+}
+
+/** A replica that is being created reports no disk either, but is about to attach an empty one. */
+function hasFailedDisk({ phase, replication }: Replica): boolean {
+  return replication?.disk === 'Diskless' && phase !== 'Pending'
 }
 
 /** After its reboot, a writer that may have written only to its peers would accept stale data. */
@@ -268,7 +271,7 @@ export function doubtStrandedClients(state: StateView, original: Volume): Volume
   for (const writer of original.status.writers ?? []) {
     const client = findReplica(volume, writer.node)
     if (writer.stage !== 'Attached' || writer.isUnconfirmed || !client) continue
-    if (isDiskful(client) && !findSoleCopy(volume, writer.node)?.remote) continue
+    if (isDiskful(client) && !hasFailedDisk(client)) continue
     if (client.replication?.role !== 'Secondary') continue
     if (inSyncWith(state, volume, client).length > 0) continue
 
