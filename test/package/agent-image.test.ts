@@ -9,6 +9,7 @@ const ESSENTIAL = ['coreutils', 'gzip', 'util-linux']
 const OMITTED = {
   'libvirt VMs': ['libvirt-clients', 'swtpm-tools'],
   'Keelson networks': ['bird2', 'ovn-central', 'ovn-host'],
+  'Single files from backups': ['guestfish', 'supermin'],
   LLDP: ['lldpd'],
   'Power fencing': ['fence-agents'],
   'Self-fencing without the agent': ['systemd'],

@@ -146,7 +146,7 @@ it('explains in one line what an installation from git requires when Node.js is 
   const oldNode = { PATH: join(checkout, 'old'), npm_package_resolved: checkout }
   await expect(run('deploy/npm/prepare', { cwd: checkout, env: oldNode })).rejects.toMatchObject({
     code: 1,
-    stderr: expect.stringMatching(/^error: .* Node 26 or newer, not v18.20.4; .*node@26.*\n$/),
+    stderr: expect.stringMatching(/^error: .* Node 26.9 or newer, not v18.20.4; .*node@26.*\n$/),
   })
 })
 

@@ -53,6 +53,7 @@ it("records a viewer's denied call in the audit log, for every RPC that viewers 
   expect(count).toBeGreaterThan(100)
   expect(unrecorded.sort()).toEqual([
     'GetCaStatus',
+    'HashImportRange',
     'ListJoinTokens',
     'ListUserTokens',
     'WriteConsole',

@@ -54,7 +54,10 @@ describe.each(RESOURCES)('$message', ({ message, noun }) => {
     const methods = guarded.filter((method) => !/^Update|^SetNodePower/.test(method))
     for (const method of [...methods, 'UpdateLabels']) {
       const fields = { volume: 'copy', ...request, [contract.item]: name }
-      await expect(call(method, fields), method).rejects.toMatchObject({ reason: 'uid-mismatch' })
+
+      // A stream fails at its first message.
+      const answer = call(method, fields).then((one) => (one as Partial<AsyncGenerator>).next?.())
+      await expect(answer, method).rejects.toMatchObject({ reason: 'uid-mismatch' })
     }
 
     await call('UpdateLabels', { ...request, expectedUid: uid })

@@ -189,7 +189,8 @@ export const OTHER_METHODS: Readonly<Record<string, string>> = {
     SignIn SignOut`,
   'sends current data to the caller, and stores nothing under a name': `
     BackupCluster CaptureScreen ExportVolume OpenConsole OpenDisplay OpenSsh TracePackets`,
-  'stores data by its checksum or offset': 'RecordImportProgress UploadImageFile WriteImportChunk',
+  'stores data by its checksum or offset':
+    'HashImportRange RecordImportProgress UploadImageFile WriteImportChunk',
   'asks real agents for its source; see test/e2e/adopt.test.ts': 'AdoptVolume',
   'chooses new names itself': 'RunSchedule',
   'writes to an existing object each time; see retries.test.ts and boot-disk.test.ts': `
@@ -215,6 +216,7 @@ export const OTHER_FIELDS: Readonly<Record<string, string>> = {
     AffinityRule.* CloneVirtualMachineRequest.nodes CloudInit.* ComputeDemand.*
     CreateVolumeRequest.preferred_node DeviceDemand.*
     FloatingAddress.* FloatingIpSpec.* GroupRule.* KubernetesObject.* PlacementRules.*
+    RestoreBackupRequest.for_virtual_machine
     ReplicaRule.* RestoreBackupRequest.pool StaticRoute.* Toleration.* VirtualMachineInterface.*
     VirtualMachineSpec.description VirtualMachineSpec.display_name VirtualMachineSpec.smbios_uuid
     VolumeSpec.nodes VolumeSpec.pool`,

@@ -54,7 +54,7 @@ const QUOTA = {
   snapshots: 8,
 }
 
-const CAPABILITIES = ['transfer', 'volumeCopy', 'volumeExport', 'volumeImport']
+const CAPABILITIES = ['backupBrowse', 'transfer', 'volumeCopy', 'volumeExport', 'volumeImport']
 
 /** Every VM runs, and every volume has a backup and a scheduled snapshot. */
 export async function startWorld(seed: number): Promise<TestCluster> {

@@ -50,7 +50,9 @@ export function withPreconditions<H extends object>(
 
   const wrapped = Object.entries(handlers as Record<string, Handler>).map(([key, handle]) => {
     const method = service[key]!
-    if (method.responseStream || !(resource || key === 'updateLabels')) return [key, handle]
+    const isPlainStream =
+      method.responseStream && !('expectedUid' in messagesOf(method).request.fromJSON({}))
+    if (isPlainStream || !(resource || key === 'updateLabels')) return [key, handle]
 
     const conditional: Handler = async (given, context) => {
       const request = resource?.find && !key.startsWith('create') ? withNode(given) : given
@@ -82,7 +84,11 @@ export function withPreconditions<H extends object>(
       })
     }
 
-    return [key, conditional]
+    const streaming: Handler = async function* (given, context) {
+      yield* (await conditional(given, context)) as AsyncIterable<unknown>
+    }
+
+    return [key, method.responseStream ? streaming : conditional]
   })
 
   return Object.fromEntries(wrapped)
