@@ -269,3 +269,22 @@ it('restores one disk as a further disk of the VM', async () => {
   const { spec } = (await ask('vm show web')).virtualMachine
   expect(spec.disks.map(({ name }: { name: string }) => name)).toEqual(['root', 'data', 'old-root'])
 })
+
+it('1 MiB from a full disk of 4 GiB reads less than 2% of it', async () => {
+  const { volume } = await ask('volume create full --size 4GiB')
+  const script = `mkdir big; cd big
+    for n in $(seq 37); do head -c 100M /dev/urandom >$n; done
+    cp ../ntfs.bin wanted
+    mkfs.ext4 -q -m 0 -d . ${volume.status.replicas[0].devicePath}
+    rm -r ../big`
+
+  execFileSync('sh', ['-ec', script], { cwd: cluster.directory })
+  await ask('backup create full --volume full')
+  expect(CONTENT.ntfs.equals(await get('full', '/wanted'))).toBe(true)
+
+  // This also counts the reader's own program.
+  const pid = execFileSync('pgrep', ['-nf', 'read-backu[p]$']).toString().trim()
+  const [, readBytes] = /^rchar: (\d+)/.exec(await readFile(`/proc/${pid}/io`, 'utf8'))!
+  expect(Number(readBytes)).toBeGreaterThan(MIB)
+  expect(Number(readBytes)).toBeLessThan(0.02 * 4096 * MIB)
+})
