@@ -68,7 +68,7 @@ function Filters({ query }: Pick<HashRoute, 'query'>): JSX.Element {
         class="text-filter"
         size={26}
         aria-label="Resource"
-        placeholder="Kind or resource, such as vm/web"
+        placeholder="Resource, such as vm/web"
         autocapitalize="off"
         value={query.get('subject') ?? ''}
         onInput={(event) => setQuery({ subject: event.currentTarget.value, before: '' })}
