@@ -31,7 +31,10 @@ vi.mock('../../coordinator/src/kinds/every-decision/decide.ts', async (importOri
 
     const stamp = { ...command.stamp, now: 2e12, uid: '00000000-0000-4000-8000-000000000000' }
     const request = 'requestId' in command ? { ...command, requestId: '' } : command
-    decided.writes = original.decide(state, { ...request, stamp }).writes
+
+    // A command can follow its request with one that changes nothing.
+    const { writes } = original.decide(state, { ...request, stamp })
+    if (writes.length > 0) decided.writes = writes
     if (!('dryRun' in command && command.dryRun)) decided.changes.push(command.type)
 
     return decision
@@ -41,6 +44,8 @@ vi.mock('../../coordinator/src/kinds/every-decision/decide.ts', async (importOri
 })
 
 const PUBLIC_KEY = `ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAI${'A'.repeat(43)}`
+
+const SIGNING_KEY = `whsec_${Buffer.alloc(32, 1).toString('base64')}`
 
 /** The noun, its page and the flags that create one. */
 const RESOURCES = [
@@ -89,6 +94,8 @@ const INPUT: Readonly<Record<string, Input>> = {
   'load-balancer: Edit': { 'Backend port': '8080' },
   'pool: Set overcommit': { 'Overcommit ratio': '2' },
   'backup-target: Edit': { 'Read-only': true },
+  'notification-target: Edit': { 'Only urgent problems': true },
+  'notification-target: Set secrets': { 'Signing key': SIGNING_KEY },
   'bridge: Edit': { MTU: '1400' },
   'floating-ip: Assign': { VM: 'web' },
   'ssh-key: Edit': { 'Public key': `${PUBLIC_KEY} laptop` },
@@ -142,6 +149,7 @@ beforeAll(async () => {
   await cluster.ok('network create public --subnet 192.0.2.0/24 --physical public --bridge bond0')
   await cluster.ok('vm create web --cpu 1 --memory 1GiB --network lan')
   writeFileSync(join(dirname(cluster.config), 'key.pub'), PUBLIC_KEY)
+  writeFileSync(join(dirname(cluster.config), 'twin.key'), SIGNING_KEY)
 
   const { url } = JSON.parse(await cluster.ok('console -o json'))
   token = JSON.parse(
