@@ -7,12 +7,10 @@ const [LEAST_PERCENT, MOST_PERCENT] = [10, 100]
 const LOOK_MS = 10_000
 
 /**
- * V8 13 traverses the whole state after every 64 MiB of buffers, or every two seconds while nodes
+ * V8 traverses the whole state after every 64 MiB of buffers, or every two seconds while nodes
  * connect. If set to count buffers with the heap, it would let the heap grow fourfold.
  */
 export function tuneGarbageCollector(): { readonly loaded: () => void } {
-  if (!process.versions.v8.startsWith('13.')) return { loaded: () => undefined }
-
   const grow = (percent: number) => setFlagsFromString(`--heap-growing-percent=${percent}`)
 
   const follow = () => {
