@@ -503,3 +503,24 @@ describe('placing VMs with bandwidth reservations', () => {
     )
   })
 })
+
+it.each(['lan', 'br-lan'])(
+  'a node reaches network %s while its bridge is Ready, before the inventory lists the bridge',
+  (name) => {
+    const scene = createPlacementFixture()
+    wire(scene, 'n1', [port('eth0')])
+
+    const bridgeMappings = [{ nodeSelector: '', bridge: 'br-lan' }]
+    network(scene, 'lan', { physicalNetwork: 'x', bridgeMappings })
+
+    const reasons = ['Pending', 'Ready', 'Deleting'].map((phase) => {
+      const spec = { node: 'n1', ports: [], datapath: 'System' }
+      const value = { meta: { name: 'br-lan' }, spec, status: { phase } } as never
+      scene.write({ kind: 'ovsBridge', id: 'n1/br-lan', value })
+      return reasonOf(scene, vmDemand({ networks: [name] }))
+    })
+
+    const refused = expect.stringContaining('does not reach')
+    expect(reasons).toEqual([refused, 'on n1', refused])
+  },
+)

@@ -109,6 +109,7 @@ export function applyRecordChange(viewData: ViewData, { kind, id }: Change): voi
     case 'node':
       return updateNode(viewData, id)
     case 'inventory':
+    case 'ovsBridge':
       return updateNode(viewData, nodeOfSection(id))
     case 'pool': {
       const row = viewData.poolRows.get(id)!

@@ -82,7 +82,9 @@ export function readNodeFacts(state: StateView, name: string): NodeFacts {
     physicalAddressBits: cpu?.physicalAddressBits,
     iommuGroups: iommuGroupsOf(inventoryFacts(state, name, 'pci')?.devices ?? NO_DEVICES),
     cells: cellsOf(inventoryFacts(state, name, 'numa') ?? NO_CELLS),
-    links: linksOf(inventoryFacts(state, name, 'nics') ?? NO_LINKS),
+    links: linksOf(inventoryFacts(state, name, 'nics') ?? NO_LINKS).union(
+      readyBridges(state, name),
+    ),
     kvm: os?.kvmDevice === true || node?.status.capabilities.includes('kvm') === true,
     tpm:
       (inventoryFacts(state, name, 'system')?.tpmVersion ?? '') !== '' ||
@@ -90,6 +92,15 @@ export function readNodeFacts(state: StateView, name: string): NodeFacts {
     devices: devicesOf(inventoryFacts(state, name, 'pci'), labels),
     hugepages: hugepagesOf(inventoryFacts(state, name, 'memory')?.hugePages ?? []),
   }
+}
+
+/** The inventory lists a new bridge only after the node's next hardware scan. */
+function readyBridges(state: StateView, node: string): ReadonlySet<string> {
+  const table = state.table('ovsBridge')
+  const bridges = table.idsWithPrefix(`${node}/`).map((id) => table.get(id)!)
+  return new Set(
+    bridges.filter(({ status }) => status.phase === 'Ready').map(({ meta }) => meta.name),
+  )
 }
 
 const NO_CELLS: FactsBySection['numa'] = { nodes: [] }
