@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process'
 import { expect, test } from 'vitest'
 
 /** The full collections of a process with a large state, while 1 GiB of buffers pass through it. */
-function fullCollections(isTuned) {
+function fullCollections(isTuned: boolean): number {
   const program = `
     import { GCProfiler } from 'node:v8'
     import { tuneGarbageCollector } from '${new URL('heap-tuning.ts', import.meta.url)}'
