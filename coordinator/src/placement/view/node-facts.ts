@@ -82,9 +82,7 @@ export function readNodeFacts(state: StateView, name: string): NodeFacts {
     physicalAddressBits: cpu?.physicalAddressBits,
     iommuGroups: iommuGroupsOf(inventoryFacts(state, name, 'pci')?.devices ?? NO_DEVICES),
     cells: cellsOf(inventoryFacts(state, name, 'numa') ?? NO_CELLS),
-    links: linksOf(inventoryFacts(state, name, 'nics') ?? NO_LINKS).union(
-      readyBridges(state, name),
-    ),
+    links: linksWithBridges(state, name),
     kvm: os?.kvmDevice === true || node?.status.capabilities.includes('kvm') === true,
     tpm:
       (inventoryFacts(state, name, 'system')?.tpmVersion ?? '') !== '' ||
@@ -95,12 +93,15 @@ export function readNodeFacts(state: StateView, name: string): NodeFacts {
 }
 
 /** The inventory lists a new bridge only after the node's next hardware scan. */
-function readyBridges(state: StateView, node: string): ReadonlySet<string> {
+function linksWithBridges(state: StateView, node: string): ReadonlySet<string> {
+  const links = linksOf(inventoryFacts(state, node, 'nics') ?? NO_LINKS)
   const table = state.table('ovsBridge')
-  const bridges = table.idsWithPrefix(`${node}/`).map((id) => table.get(id)!)
-  return new Set(
-    bridges.filter(({ status }) => status.phase === 'Ready').map(({ meta }) => meta.name),
-  )
+  const unlisted = table
+    .idsWithPrefix(`${node}/`)
+    .map((id) => table.get(id)!)
+    .filter(({ meta, status }) => status.phase === 'Ready' && !links.has(meta.name))
+
+  return unlisted.length === 0 ? links : links.union(new Set(unlisted.map(({ meta }) => meta.name)))
 }
 
 const NO_CELLS: FactsBySection['numa'] = { nodes: [] }
