@@ -69,7 +69,7 @@ export function vmImportHandlers({
     if (result?.error) {
       throw new KeelsonError(
         'FAILED_PRECONDITION',
-        `cannot write volume "${target.volume}": ${result.error}`,
+        `cannot ${'chunk' in work ? 'write' : 'read'} volume "${target.volume}": ${result.error}`,
         { details: ['check the free space and the disks of its pool'] },
       )
     }

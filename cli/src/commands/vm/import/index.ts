@@ -52,7 +52,14 @@ export const importVms = defineVerb({
 
     const isSsh = flags.from.startsWith('ssh://')
     const isVsphere = flags.from.startsWith('vsphere://')
-    if (!isSsh) refuseFlags(flags, SSH_FLAGS, 'needs a server such as --from ssh://root@pve1')
+    if (!isSsh) {
+      refuseFlags(
+        flags,
+        SSH_FLAGS,
+        'needs a server such as --from ssh://root@pve1, with Proxmox or libvirt',
+      )
+    }
+
     if (!isVsphere) refuseFlags(flags, VSPHERE_FLAGS, 'needs --from vsphere://USER@HOST')
 
     if (flags.warm && !flags.waitForShutdown) {
