@@ -28,7 +28,7 @@ it('gets a grant while it reaches one replica, and loses it once both are in syn
     expect(statusOf(scenario).soleCopies).toMatchObject([{ node: writer, stage: 'Guarded' }])
   }))
 
-it('does not vouch for a stale replica that it reaches after the current one, before its promotion', () =>
+it.for(['arrive', 'are cut off'])('vouches for no stale replica that it reaches before its promotion, if reports %s', (reports) =>
   runScenario({ nodes: 3 }, async (scenario) => {
     const { faults, run, until, wait } = scenario
     await postponeHealing(scenario)
@@ -45,11 +45,17 @@ it('does not vouch for a stale replica that it reaches after the current one, be
 
     const reachStale = faults.cutLink(client, stale)
     await run('AttachVolume', { ...ATTACH, node: client })
-    await until(() => statusOf(scenario).writers?.[0]?.stage === 'Attached')
+    await until(() => statusOf(scenario).writers?.[0]?.stage === 'Attached', 1)
+
+    const reconnect = reports === 'arrive' ? undefined : faults.cutControl(client)
     faults.cutLink(client, ahead)
     await wait(2_000)
     reachStale()
-    await wait(2_000)
+
+    // The agent restarts a client that accepts no peer's data, and DRBD forgets what it has seen.
+    await wait(reconnect ? 150_000 : 2_000)
+    reconnect?.()
+    await wait(15_000)
     await run('DetachVolume', { volume: 'v', node: client })
     await wait(2_000)
 

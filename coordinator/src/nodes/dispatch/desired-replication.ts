@@ -19,6 +19,7 @@ import { pairSecret } from '@keelson/shared/pki'
 import {
   activeWriters,
   isReplaced,
+  isUnprovenSource,
   mayResetReplica,
   readsAsZeros,
   resyncLimitOf,
@@ -136,7 +137,11 @@ function desiredPeer(state: StateView, volume: Volume, own: Replica, peer: Repli
   // Leaving a peer out would make DRBD forget the blocks that it has missed.
   const record = state.nodes.get(node)
   const isUnusable = record && (!replicationProfileOf(record) || replicationAddressProblem(record))
-  const isLeftOut = isExcluded(volume, node) || isolatesTarget(volume, own.node, node)
+  const isLeftOut =
+    isExcluded(volume, node) ||
+    isolatesTarget(volume, own.node, node) ||
+    isUnprovenSource(volume, own.node, peer)
+
   const address =
     isUnusable || isRetired(volume, peer) || isReplaced(volume, node) || isLeftOut
       ? refusedAddress(state.nodes.get(own.node)?.status.replication?.address ?? '', nodeId)

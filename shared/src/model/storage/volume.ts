@@ -14,6 +14,8 @@ export interface PossibleWriter {
   readonly stage: 'Waiting' | 'Attached' | 'Detaching' | 'Replaced' | 'CutOff'
   /** It was promoted, but needs a new proof: after dual-primary mode, or a reboot without data. */
   readonly isUnconfirmed?: boolean
+  /** The only replicas that a diskless node may connect to, until it is promoted. */
+  readonly sources?: readonly string[]
   /** It was replaced and has lost quorum, so its node stops the guest. */
   readonly wasOutvoted?: boolean
 }

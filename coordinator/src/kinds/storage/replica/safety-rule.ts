@@ -11,6 +11,7 @@ import {
   requiredCopies,
   type StateView,
 } from '../../../state/index.ts'
+import { followClients } from './client-sources.ts'
 import { endDiscard } from './discard.ts'
 import { followDualPrimary } from './dual-primary.ts'
 import { withNewEpoch } from './epochs.ts'
@@ -20,7 +21,6 @@ import { reinstateIfNeeded } from './retirement.ts'
 import { withStatus } from './status.ts'
 import {
   confirmWriters,
-  doubtStrandedClients,
   dropIdleClients,
   endWriters,
   followAttachments,
@@ -45,7 +45,7 @@ const STEPS_ON_REPORTS: readonly Step[] = [
   endDiscard,
   separateFrozenPrimaries,
   followDualPrimary,
-  doubtStrandedClients,
+  followClients,
   confirmWriters,
   isolateTarget,
   updateGrants,

@@ -17,6 +17,7 @@ import {
   writesAloneByDesign,
 } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
+import { hasFailedDisk, sourcesOf } from './client-sources.ts'
 import { inSyncWith, isCurrent, isGivenUp } from './current-replicas.ts'
 import { withBothPrimaries } from './dual-primary.ts'
 import { hasApplied, isFresh, withNewEpoch } from './epochs.ts'
@@ -194,7 +195,9 @@ export function confirmWriters(state: StateView, original: Volume, now: number):
       volume = withStatus(volume, { discardingNode: undefined })
     }
 
-    volume = withWriter(volume, node, { node, stage: stage === 'Waiting' ? 'Attached' : stage })
+    const sources = sourcesOf(state, volume, replica)
+    const confirmed: PossibleWriter = { node, stage: stage === 'Waiting' ? 'Attached' : stage }
+    volume = withWriter(volume, node, { ...confirmed, ...(sources && { sources }) })
     volume = withBothPrimaries(afterConfirmation(state, volume, replica, now))
     volume = withNewEpoch(state, volume, node)
   }
@@ -244,11 +247,6 @@ function readsCurrentData(state: StateView, volume: Volume, replica: Replica): b
   return (own ? [own] : sources).some((source) => isCurrent(state, judged, source))
 }
 
-/** A replica that is being created reports no disk either, but is about to attach an empty one. */
-function hasFailedDisk({ phase, replication }: Replica): boolean {
-  return replication?.disk === 'Diskless' && phase !== 'Pending'
-}
-
 /** After its reboot, a writer that may have written only to its peers would accept stale data. */
 export function afterReboot(state: StateView, volume: Volume, node: string): Volume {
   const writer = findWriter(volume, node)
@@ -260,26 +258,6 @@ export function afterReboot(state: StateView, volume: Volume, node: string): Vol
 
   // Its last writes may be newer than every report.
   return withNewEpoch(state, withWriter(volume, node, { ...writer, isUnconfirmed: true }))
-}
-
-/**
- * Only a primary remembers which data it has read. A client that is not one, and has lost the
- * replicas that confirmed it, would take the next one that connects for current.
- */
-export function doubtStrandedClients(state: StateView, original: Volume): Volume {
-  let volume = original
-  for (const writer of original.status.writers ?? []) {
-    const client = findReplica(volume, writer.node)
-    if (writer.stage !== 'Attached' || writer.isUnconfirmed || !client) continue
-    if (isDiskful(client) && !hasFailedDisk(client)) continue
-    if (client.replication?.role !== 'Secondary') continue
-    if (inSyncWith(state, volume, client).length > 0) continue
-
-    volume = withWriter(volume, writer.node, { ...writer, isUnconfirmed: true })
-    volume = withNewEpoch(state, volume, writer.node)
-  }
-
-  return volume
 }
 
 /** Deletes the diskless clients that no longer write. */
