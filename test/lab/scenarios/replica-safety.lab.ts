@@ -2,8 +2,9 @@
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { OUTSIDE } from '../lab.ts'
 import { readSum, write } from './data.ts'
+import { createJournal } from './journal.ts'
 import { isolate, rejoin } from './partitions.ts'
-import { connectedTo, diskfulNodes, isEqual, isRedundant } from './replicas.ts'
+import { connectedTo, diskfulNodes, hasNoDifferences, isEqual, isRedundant } from './replicas.ts'
 import { PATIENT, type StorageCluster, startStorageCluster } from './storage-cluster.ts'
 
 let storage: StorageCluster
@@ -114,4 +115,35 @@ it('keeps the only current replica until other replicas have its writes', async 
   await storage.takeOver('alone', spare)
   expect(await readSum(lab.host(spare), 'alone')).toBe(sum)
   await storage.expectEqualBytes('alone')
+})
+
+it('verifies equal replicas after a resync under a writer has left marks between them', async () => {
+  const { cluster, keelson, lab } = storage
+  const journal = createJournal('busy', false, 0.02)
+
+  // A slow resync overlaps with many writes.
+  await keelson(`class create slow --replicas 3 --drbd-option disk.c-max-rate=1M ${PATIENT}`)
+  await keelson('volume create busy --size 32MiB --class slow')
+  await cluster.untilVolume('busy', isEqual)
+  await storage.takeOver('busy', 'n1')
+  await journal.start(lab.host('n1'))
+
+  isolate(lab, 'n3')
+  await cluster.untilVolume('busy', connectedTo('n3', false))
+  await lab
+    .host('n1')
+    .ok('dd if=/dev/urandom of=/run/keelson/volumes/busy bs=1M seek=16 count=16 oflag=direct')
+
+  rejoin(lab, 'n3')
+  await cluster.untilVolume('busy', isRedundant)
+
+  const statistics = 'drbdsetup status busy --statistics'
+  const secondaries = await Promise.all(['n2', 'n3'].map((node) => lab.host(node).ok(statistics)))
+  expect(secondaries.join()).toMatch(/out-of-sync:[1-9]/)
+
+  await keelson('volume verify busy')
+  await cluster.untilVolume('busy', hasNoDifferences)
+  await journal.stop(lab.host('n1'))
+  await journal.expectRecords(lab.host('n1'), 'busy', journal.acknowledged)
+  await storage.expectEqualBytes('busy')
 })
