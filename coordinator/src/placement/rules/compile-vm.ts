@@ -4,7 +4,6 @@
  */
 import {
   type GuaranteeMode,
-  IMPORT_SOURCE_LABEL,
   needsLocalReplica,
   type VirtualMachineDemand,
 } from '@keelson/shared/model'
@@ -34,7 +33,7 @@ import {
   type CompiledVm,
   type CompiledVolume,
   type CompileOptions,
-  seedFromUid,
+  seedFromName,
   weighPreferences,
 } from './compiled.ts'
 import { ruleContradictions } from './contradictions.ts'
@@ -149,9 +148,7 @@ export function compileVm(
   )
 
   // Breaks ties between nodes of equal cost: it is the node row at which the search starts to scan.
-  // An imported VM has no UID yet when its estate is planned, and must go where that plan said.
-  const tieBreaker = subject.labels?.[IMPORT_SOURCE_LABEL] ?? uid
-  const seed = seedFromUid(tieBreaker) % Math.max(1, fleet.nodeCount)
+  const seed = seedFromName(name) % Math.max(1, fleet.nodeCount)
   const amountsWithBandwidth =
     bandwidth.length === 0
       ? amounts
