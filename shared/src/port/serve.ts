@@ -11,6 +11,7 @@ import { createRelay } from './relay.ts'
 import { type HeartbeatCounter, sendThreadHeartbeats } from './thread-heartbeat.ts'
 import { ignoreLongTimeouts } from './timeouts.ts'
 import { createHttpServers, relayHttpRequest } from './web.ts'
+import { adaptUserWindows } from './windows.ts'
 
 /** Serves the other end of `line` until either side closes it. */
 export function servePort(line: MessagePort, heard?: HeartbeatCounter): void {
@@ -29,6 +30,8 @@ export function servePort(line: MessagePort, heard?: HeartbeatCounter): void {
 
   function listen(order: PortConfig): void {
     ignoreLongTimeouts()
+    adaptUserWindows()
+
     const grpc = new Server({ ...order.limits, 'grpc.enable_channelz': 0 })
     for (const method of order.methods) addMethod(grpc, method, relay)
     const web =

@@ -15,7 +15,8 @@ const UNIT_MS: Readonly<Record<string, number>> = {
   n: 1e-6,
 }
 
-const NEW_STREAMS = 'http2.server.stream.created'
+/** The diagnostics channel that announces each stream before grpc-js sees it. */
+export const NEW_STREAMS = 'http2.server.stream.created'
 
 /** Milliseconds of a value such as "5S" or "100m"; undefined if it is malformed. */
 export function parseTimeout(text: string): number | undefined {
