@@ -55,5 +55,5 @@ export type {
   DiskCopyOrder,
   DiskCopyStatus,
 } from './volume-copy.ts'
-export { IMPORT_CHUNK, IMPORT_HASH_CAPABILITY } from './volume-import.ts'
+export { IMPORT_CHUNK } from './volume-import.ts'
 export { mtuInsideWireguard, WIREGUARD_PORT } from './wireguard.ts'

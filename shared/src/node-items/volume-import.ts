@@ -10,9 +10,6 @@ export const IMPORT_CHUNK = {
   pieceBytes: 2 ** 20,
 } as const
 
-/** Of a node that can hash the volumes of its imports. */
-export const IMPORT_HASH_CAPABILITY = 'volumeImportHash'
-
 /** The item "volumeImport" has its volume's UID. It is Absent once the last write has ended. */
 export const volumeImport = {
   noun: 'volume import',

@@ -4,7 +4,7 @@
  */
 import { errorChain } from '@keelson/shared/errors'
 import type { DesiredItem } from '@keelson/shared/model'
-import { decodeItem, IMPORT_CHUNK, IMPORT_HASH_CAPABILITY } from '@keelson/shared/node-items'
+import { decodeItem, IMPORT_CHUNK } from '@keelson/shared/node-items'
 import { sleep } from '@keelson/shared/runtime'
 import type {
   DriverContext,
@@ -123,7 +123,7 @@ export function createImportDriver(
   return {
     mode: 'Item',
     kind: 'volumeImport',
-    capabilities: () => ['volumeImport', IMPORT_HASH_CAPABILITY],
+    capabilities: () => ['volumeImport'],
     accept(items) {
       const present = [...items.values()].filter(({ desired }) => desired.intent === 'Present')
       sessions = new Map(present.map(({ desired: { spec, uid } }) => [uid, sessionOf(spec)]))

@@ -10,7 +10,7 @@ import { int64, placementReportCodec } from '@keelson/shared/codec'
 import { KeelsonError } from '@keelson/shared/errors'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
 import { formatSize } from '@keelson/shared/model'
-import { IMPORT_CHUNK, IMPORT_HASH_CAPABILITY } from '@keelson/shared/node-items'
+import { IMPORT_CHUNK } from '@keelson/shared/node-items'
 import type { Clock } from '@keelson/shared/runtime'
 import {
   findImport,
@@ -67,10 +67,13 @@ export function vmImportHandlers({
       ? await relayOf(pipeline, clock).send({ ...target, session }, work, signal)
       : undefined
     if (result?.error) {
+      const [action, suspects] =
+        'chunk' in work ? ['write', 'the free space and the disks'] : ['read', 'the disks']
+
       throw new KeelsonError(
         'FAILED_PRECONDITION',
-        `cannot ${'chunk' in work ? 'write' : 'read'} volume "${target.volume}": ${result.error}`,
-        { details: ['check the free space and the disks of its pool'] },
+        `cannot ${action} volume "${target.volume}": ${result.error}`,
+        { details: [`check ${suspects} of its pool`] },
       )
     }
 
@@ -108,13 +111,6 @@ export function vmImportHandlers({
 
     async hashImportRange({ lengthBytes, offsetBytes, ...request }, context) {
       requireWriteAccess(context)
-
-      const { state } = current().pipeline
-      const vm = findImport(state, request.name, request.session)
-      const node = state.nodes.get(findImportedDisk(vm, request.disk).node)
-      if (!node?.status.capabilities.includes(IMPORT_HASH_CAPABILITY)) {
-        return { hashes: [], message: '' }
-      }
 
       const hashedRange = { offsetBytes, lengthBytes, extents: [] }
       const { message, result } = await askNode(request, { hashedRange }, context.signal)

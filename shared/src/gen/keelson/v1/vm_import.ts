@@ -81,7 +81,7 @@ export interface HashImportRangeRequest {
 
 /** What a range of a volume holds. */
 export interface HashImportRangeResponse {
-  /** The SHA-256 of each MiB of the range, in hexadecimal. Empty if the node's agent is too old. */
+  /** The SHA-256 of each MiB of the range, in hexadecimal. */
   hashes: string[];
   /** What the import is waiting for; if this is set, ask again. */
   message: string;

@@ -6,12 +6,16 @@ import type { ImportPlan } from './plan.ts'
 export interface Estimate {
   readonly diskBytes: number
   readonly transferBytes: number
+  /** The rate of the transfer that the times assume. */
+  readonly bytesPerSecond: number
   readonly downtimeMs: number
   /** Of the cutover after a warm pass; undefined if the source has no warm import. */
   readonly warmDowntimeMs: number | undefined
 }
 
 const DEFAULT_LINK_BITS_PER_SECOND = 1e9
+/** The command, the coordinator and the agent each pass the data through one core. */
+const RELAY_BYTES_PER_SECOND = 80e6
 /** How fast a source reads and hashes its own disks. */
 const HASH_BYTES_PER_SECOND = 200e6
 /** The share of the data that changes between a warm pass and the cutover. */
@@ -28,13 +32,15 @@ export async function estimateImport(
   }
 
   const canHash = readers.values().every(({ hash }) => hash !== undefined)
-  const sendMs = (8_000 * transferBytes) / linkSpeed
+  const bytesPerSecond = Math.min(linkSpeed / 8, RELAY_BYTES_PER_SECOND)
+  const sendMs = (1_000 * transferBytes) / bytesPerSecond
   const hashMs = (1_000 * transferBytes) / HASH_BYTES_PER_SECOND
   const verifyMs = canHash ? hashMs : Number(readTwice) * sendMs
 
   return {
     diskBytes,
     transferBytes,
+    bytesPerSecond,
     downtimeMs: Math.ceil(sendMs + verifyMs),
     warmDowntimeMs: canHash ? Math.ceil(CHANGED_SHARE * sendMs + hashMs) : undefined,
   }

@@ -1,4 +1,5 @@
 /** Imports one VM or all VMs from vSphere, Proxmox or libvirt. */
+import { setFlagsFromString } from 'node:v8'
 import { ClusterServiceService, type Network } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
 import { isWithin, localName, scopeOf } from '@keelson/shared/model'
@@ -19,6 +20,9 @@ export async function importFromServer(
   name: string | undefined,
   flags: ImportFlags,
 ): Promise<void> {
+  // Otherwise V8 walks the whole heap after every 64 MiB of buffers, which doubles the CPU time.
+  setFlagsFromString('--external-memory-accounted-in-global-limit')
+
   const cloudInit = await cloudInitOf(session.terminal.directory, flags)
   const tenant = flags.tenant || scopeOf(name ?? '') || (await ownTenant(session))
   const networks = await usableNetworks(session, tenant)

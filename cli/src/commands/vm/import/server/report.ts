@@ -145,9 +145,10 @@ function progressFields({ estimate, result, verifiedBy }: ImportReport): Field[]
 
   if (!estimate) return []
 
-  const { downtimeMs, transferBytes, warmDowntimeMs } = estimate
+  const { bytesPerSecond, downtimeMs, transferBytes, warmDowntimeMs } = estimate
+  const copy = `${formatSize(transferBytes)} at ${formatSize(Math.round(bytesPerSecond))}/s`
   const ifWarm = warmDowntimeMs === undefined ? '' : `, or ${duration(warmDowntimeMs)} after --warm`
-  return [['Downtime', `about ${duration(downtimeMs)} for ${formatSize(transferBytes)}${ifWarm}`]]
+  return [['Downtime', `about ${duration(downtimeMs)} for ${copy}${ifWarm}`]]
 }
 
 function problemsOf({ error }: ImportReport): string[] {

@@ -11,7 +11,7 @@ import type { Segment } from './segments.ts'
 export interface ImportUpload {
   /** Resolves once the chunk is durable. Waits for a node as long as the operation does. */
   write(disk: string, chunk: ImportChunk): Promise<void>
-  /** The hashes of the pieces that the volume holds; none if its node is too old for that. */
+  /** The hashes of the pieces that the volume holds. */
   hash(disk: string, segment: Segment): Promise<readonly string[]>
   record(progress: ImportProgress): Promise<void>
   /** Tries once, and never throws. */
