@@ -236,7 +236,7 @@ function traced({ state }: World): readonly string[] {
     .sort()
 }
 
-it('nodes connect exactly the VMs that are allowed to reach each other', () => {
+it('nodes connect exactly the VMs that are allowed to reach each other', async () => {
   const property = fc.property(fc.array(step, { minLength: 20, maxLength: 30 }), (steps) => {
     const world = createPopulatedWorld()
     for (const [index, node] of HOSTS.entries()) {
@@ -279,5 +279,5 @@ it('nodes connect exactly the VMs that are allowed to reach each other', () => {
     expect(traced(world)).toEqual(pairs)
   })
 
-  fc.assert(property, walkRunOptions(1_000))
+  await fc.assert(property, walkRunOptions(1_000))
 })

@@ -52,10 +52,10 @@ it.each(['é', '語', '"', '\\', '\u0001'])('%j counts as one character', (chara
   }
 })
 
-it('no JSON value makes the size check miss a field that follows it', () => {
+it('no JSON value makes the size check miss a field that follows it', async () => {
   const long = `"sp\\u0065c" : { "storage_class":"${'a'.repeat(513)}"}`
   const key = fc.constantFrom('name', 'labels', 'spec', 'unknown')
-  fc.assert(
+  await fc.assert(
     fc.property(key, fc.jsonValue({ maxDepth: 4 }), fc.nat(2), (name, value, indent) => {
       const text = ` {"${name}":${JSON.stringify(value, undefined, indent)},\r\n${long}}`
       expect(excesses(text)).toContain('spec.storage_class: 512 characters')

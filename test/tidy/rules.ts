@@ -72,6 +72,11 @@ export const RULES: readonly Rule[] = [
     ],
   },
   {
+    name: 'a test waits for its property, or would pass although that fails',
+    applies: isTypeScript,
+    offences: linesOfCode(/^\s*fc\.assert\(/, 'is not awaited'),
+  },
+  {
     name: `a line has at most ${LONGEST_LINE} columns, unless a text makes it longer`,
     applies: isTypeScript,
     offences: longLines,

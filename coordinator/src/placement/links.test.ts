@@ -460,8 +460,8 @@ describe('placing VMs with bandwidth reservations', () => {
   const fits = (node: Wiring, vms: readonly Parts[]) =>
     taken(node, vms).every((gbits, link) => gbits <= node.speeds[link]!)
 
-  it('never oversubscribes a link, in a batch or one by one, and rejects a VM only if it fits on no node', () => {
-    fc.assert(
+  it('never oversubscribes a link, in a batch or one by one, and rejects a VM only if it fits on no node', async () => {
+    await fc.assert(
       fc.property(fc.array(wiring, { minLength: 1, maxLength: 4 }), batches, (nodes, asked) => {
         const scene = createPlacementFixture()
         for (const [index, node] of nodes.entries()) wire(scene, `n${index}`, linksOf(node))

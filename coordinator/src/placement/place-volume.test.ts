@@ -216,7 +216,7 @@ describe('a volume in any small cluster', () => {
     }),
   })
 
-  const check = (
+  const check = async (
     property: (
       placement: VolumePlacement,
       options: readonly PoolLocation[][],
@@ -225,7 +225,7 @@ describe('a volume in any small cluster', () => {
       some: readonly TestNode[],
     ) => void,
   ) =>
-    fc.assert(
+    await fc.assert(
       fc.property(scenario, ({ nodes: some, changes }) => {
         const state = stateOf(some)
         property(place(state, changes), allowed(state, changes), state, changes, some)
@@ -233,16 +233,16 @@ describe('a volume in any small cluster', () => {
       { numRuns: 300 },
     )
 
-  it('is placed exactly when a valid placement exists', () => {
-    check(({ places, report }, options) => {
+  it('is placed exactly when a valid placement exists', async () => {
+    await check(({ places, report }, options) => {
       expect(places.length > 0).toBe(options.length > 0)
       expect(report.placeable).toBe(places.length > 0)
       if (places.length > 0) expect(options.map(where)).toContainEqual(where(places))
     })
   })
 
-  it('gets the highest-scoring placement when its replicas must be in different racks, or all in the same rack', () => {
-    check(({ places, report }, options, _state, { failureDomainMode }) => {
+  it('gets the highest-scoring placement when its replicas must be in different racks, or all in the same rack', async () => {
+    await check(({ places, report }, options, _state, { failureDomainMode }) => {
       if (places.length === 0 || failureDomainMode === 'PreferDifferent') return
 
       const scores = new Map(report.nodes.map((v) => [`${v.node}/${v.pool}`, v.totalScore]))
@@ -253,8 +253,8 @@ describe('a volume in any small cluster', () => {
     })
   })
 
-  it('is spread over as many racks as possible under PreferDifferent', () => {
-    check(({ places }, options, state, { failureDomainMode }) => {
+  it('is spread over as many racks as possible under PreferDifferent', async () => {
+    await check(({ places }, options, state, { failureDomainMode }) => {
       if (places.length < 2 || failureDomainMode !== 'PreferDifferent') return
 
       const racks = (choice: readonly PoolLocation[]) =>
@@ -264,14 +264,14 @@ describe('a volume in any small cluster', () => {
     })
   })
 
-  it('gets the same placement whatever the order in which nodes were added', () => {
-    check(({ places }, _options, _state, asked, some) => {
+  it('gets the same placement whatever the order in which nodes were added', async () => {
+    await check(({ places }, _options, _state, asked, some) => {
       expect(place(stateOf(some.toReversed()), asked).places).toEqual(places)
     })
   })
 
-  it('gets a placement report whose score totals and rejection counts match its per-pool entries', () => {
-    check(({ places, report }, _options, state, { seed }) => {
+  it('gets a placement report whose score totals and rejection counts match its per-pool entries', async () => {
+    await check(({ places, report }, _options, state, { seed }) => {
       const count = state.nodeIndex.candidates().length
       const rejected = report.nodes.filter(({ rejectedBy }) => rejectedBy !== '')
       expect(report.nodes.length).toBe(count)

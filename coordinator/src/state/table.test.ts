@@ -3,10 +3,10 @@ import { describe, expect, it } from 'vitest'
 import { createTable, lowerBound } from './table.ts'
 
 describe('a table', () => {
-  it('behaves like a map and keeps its IDs sorted after any sequence of inserts and removals', () => {
+  it('behaves like a map and keeps its IDs sorted after any sequence of inserts and removals', async () => {
     const id = fc.string({ minLength: 1, maxLength: 3, unit: fc.constantFrom('a', 'b', '/') })
     const write = fc.record({ id, value: fc.option(fc.nat(), { nil: undefined }) })
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(write), id, fc.integer({ min: 1, max: 5 }), (writes, prefix, every) => {
         const table = createTable<number>()
         const model = new Map<string, number>()

@@ -87,8 +87,8 @@ function vm(key: number): Write {
 }
 
 describe('a trial (copy-on-write) copy of the cluster state', () => {
-  it('applies any writes as its base state would, and leaves the base unchanged', () => {
-    fc.assert(
+  it('applies any writes as its base state would, and leaves the base unchanged', async () => {
+    await fc.assert(
       fc.property(arbitraryWalks(60), fc.nat(), (actions, cut) => {
         const world = createPopulatedWorld()
         const { state } = world

@@ -39,10 +39,10 @@ const GENERATED: Readonly<Record<string, unknown>> = { ...api, ...agent }
 
 describe('converting a protobuf message to the domain model and back', () => {
   const cases = MESSAGES.filter((message) => codecName(message) in CODECS)
-  it.each(cases)('leaves a $name message unchanged', (message) => {
+  it.each(cases)('leaves a $name message unchanged', async (message) => {
     const codec = CODECS[codecName(message)] as codecs.Codec<object, unknown>
     const { decode, encode } = GENERATED[message.name] as api.MessageFns<object>
-    fc.assert(
+    await fc.assert(
       fc.property(anyMessage(message), (value) => {
         const sent = decode(encode(value).finish())
         expect(codec.write(codec.read(sent, 'message'))).toEqual(sent)

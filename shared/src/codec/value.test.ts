@@ -40,7 +40,7 @@ const RESOURCES = MESSAGES.filter(
   ({ name, typeName }) => typeName === `keelson.v1.${name}` && `${name}ServiceService` in api,
 ).filter((message) => codecName(message) in CODECS)
 
-it.each(RESOURCES)('reads every field of a $name as it appears in JSON', (message) => {
+it.each(RESOURCES)('reads every field of a $name as it appears in JSON', async (message) => {
   const codec = CODECS[codecName(message)] as codecs.Codec<object, unknown>
   const { toJSON } = API[message.name] as api.MessageFns<object>
   const paths = pathsOf(message.typeName)
@@ -51,7 +51,7 @@ it.each(RESOURCES)('reads every field of a $name as it appears in JSON', (messag
     return field.type === 'group' ? [] : [{ path, field, read: createFieldReader(codec, field) }]
   })
 
-  fc.assert(
+  await fc.assert(
     fc.property(anyMessage(message), (value) => {
       const record = codec.read(value, 'message')
       const json = toJSON(codec.write(record))

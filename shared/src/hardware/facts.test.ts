@@ -3,8 +3,8 @@ import { describe, expect, it } from 'vitest'
 import { canonicalJson } from './facts.ts'
 
 describe('canonical JSON', () => {
-  it('is the same whatever the order of keys, and parses back', () => {
-    fc.assert(
+  it('is the same whatever the order of keys, and parses back', async () => {
+    await fc.assert(
       fc.property(fc.dictionary(fc.string(), fc.jsonValue()), (value) => {
         const turned = Object.fromEntries(Object.entries(value).reverse())
         expect(canonicalJson(turned)).toBe(canonicalJson(value))

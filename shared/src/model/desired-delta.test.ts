@@ -80,8 +80,8 @@ const history = fc
   )
 
 describe('a desired-state delta', () => {
-  it('turns the previous state into the next state, for any change', () => {
-    fc.assert(
+  it('turns the previous state into the next state, for any change', async () => {
+    await fc.assert(
       fc.property(history, ([first, ...later]) => {
         let held = first
         let sent = first!
@@ -94,8 +94,8 @@ describe('a desired-state delta', () => {
     )
   })
 
-  it('contains only the differences', () => {
-    fc.assert(
+  it('contains only the differences', async () => {
+    await fc.assert(
       fc.property(history, ([document]) => {
         const { next, unnamed } = deltaBetween(document!, structuredClone(document!))
         expect([next.pools, next.replicas, next.snapshots, unnamed]).toEqual([[], [], [], []])

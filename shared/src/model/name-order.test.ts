@@ -8,11 +8,11 @@ describe('the order of names', () => {
     expect(names.toReversed().sort(byName)).toEqual(names)
   })
 
-  it('matches Intl.Collator for any names, also on the fast path', () => {
+  it('matches Intl.Collator for any names, also on the fast path', async () => {
     const { compare } = new Intl.Collator('en', { numeric: true })
     const unit = fc.constantFrom(...' _-:./+0019aAbZzé\u0301٢\0', '9007199254740992')
     const text = fc.string({ unit, maxLength: 4 })
-    fc.assert(
+    await fc.assert(
       fc.property(text, text, text, (start, one, other) => {
         const [a, b] = [start + one, start + other]
         expect(byName(a, b)).toBe(compare(a, b))

@@ -76,8 +76,8 @@ describe('formatting a size', () => {
     expect(formatSize(sizeBytes)).toBe(text)
   })
 
-  it('uses at most four digits, with a rounding error below 5 percent', () => {
-    fc.assert(
+  it('uses at most four digits, with a rounding error below 5 percent', async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 0, max: Number.MAX_SAFE_INTEGER }), (sizeBytes) => {
         const text = formatSize(sizeBytes)
         expect(text).toMatch(/^\d{1,4}(\.\d)? ([KMGTP]i)?B$/)

@@ -21,9 +21,9 @@ describe('the backoff delay', () => {
     expect(backoffMs(failures, options, fixed(1 - 2 ** -32))).toBe(most)
   })
 
-  it('is a whole number of milliseconds within the configured limits, for any limits', () => {
+  it('is a whole number of milliseconds within the configured limits, for any limits', async () => {
     const limits = fc.record({ initialMs: fc.nat(10_000), maximumMs: fc.nat(100_000) })
-    fc.assert(
+    await fc.assert(
       fc.property(fc.integer({ min: 1, max: 200 }), limits, fc.nat(), (failures, given, seed) => {
         const delay = backoffMs(failures, given, seededRng(seed))
         expect(Number.isInteger(delay)).toBe(true)

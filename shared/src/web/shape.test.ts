@@ -29,7 +29,7 @@ function domainOf(response: (typeof MESSAGES)[number], message: Readonly<Record<
   return Object.fromEntries(values)
 }
 
-it('the browser decodes JSON to the same domain values as the protobuf codecs', () => {
+it('the browser decodes JSON to the same domain values as the protobuf codecs', async () => {
   const all = web as unknown as Readonly<Record<string, Method<never, never>>>
   // The bytes of a backup are for programs.
   const methods = Object.entries(all).filter(([name]) => name !== 'backupCluster')
@@ -43,7 +43,7 @@ it('the browser decodes JSON to the same domain values as the protobuf codecs', 
     if (!response) throw new Error(`${name} has no response`)
 
     const toJson = messagesOf(method as never).response.toJSON
-    fc.assert(
+    await fc.assert(
       fc.property(anyMessage(response), (message) => {
         const wanted = domainOf(response, message as Readonly<Record<string, unknown>>)
         const read = readMessage(method.answer(), JSON.parse(JSON.stringify(toJson(message))))

@@ -180,8 +180,8 @@ describe('a device formatted by a locally installed tool', () => {
 })
 
 describe('the check for a blank device', () => {
-  it('accepts all-zero content of any size, and nothing else', () => {
-    fc.assert(
+  it('accepts all-zero content of any size, and nothing else', async () => {
+    await fc.assert(
       fc.property(
         fc.integer({ min: 1, max: 2 * SAMPLE_BYTES }),
         fc.nat(),
@@ -197,8 +197,8 @@ describe('the check for a blank device', () => {
     )
   })
 
-  it('never reads outside the device, whatever its size', () => {
-    fc.assert(
+  it('never reads outside the device, whatever its size', async () => {
+    await fc.assert(
       fc.property(
         fc.integer({ min: 0, max: 20_000 }),
         fc.uint8Array({ maxLength: 600 }),

@@ -96,8 +96,8 @@ describe('the parser of the DMI memory table', () => {
     expect(only(device({ 12: 1024 }, ['J1'], 0x15))).toEqual({ locator: 'J1', sizeBytes: GiB })
   })
 
-  it('does not throw, however the table is damaged', () => {
-    fc.assert(
+  it('does not throw, however the table is damaged', async () => {
+    await fc.assert(
       fc.property(fc.nat(TABLE.length), fc.nat(TABLE.length - 1), fc.nat(255), (cut, at, byte) => {
         const damaged = Buffer.from(TABLE)
         damaged[at] = byte

@@ -4,9 +4,9 @@ import { createMessageSplitter } from './messages.ts'
 
 const message = fc.dictionary(fc.string(), fc.jsonValue(), { noNullPrototype: true })
 
-it('the OVSDB message splitter finds every JSON message, wherever the chunk boundaries fall', () => {
+it('the OVSDB message splitter finds every JSON message, wherever the chunk boundaries fall', async () => {
   const cuts = fc.array(fc.nat(200), { maxLength: 10 })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(message, { maxLength: 5 }), cuts, (sent, places) => {
       // As the server writes them: nothing between two messages, or white space.
       const stream = sent.map((each) => JSON.stringify(each)).join('')

@@ -39,8 +39,8 @@ const request = fc.record({
   value: fc.constantFrom(0, 1, 2, 'zero', 'retry'),
 })
 
-it('after any sequence of writes, the device holds the latest data, and blocks that only received zeros stay unallocated', () =>
-  fc.assert(
+it('after any sequence of writes, the device holds the latest data, and blocks that only received zeros stay unallocated', async () =>
+  await fc.assert(
     fc.asyncProperty(fc.array(request), async (requests) => {
       const device = createDevice()
       const expected = Buffer.alloc(sizeBytes)

@@ -115,7 +115,7 @@ function storageStepsOf(planned: StoragePlan): StorageStep[] {
   return stepsOf(planned).filter(isStorageStep)
 }
 
-function always(
+async function always(
   check: (
     steps: readonly StorageStep[],
     desired: DesiredState,
@@ -123,7 +123,7 @@ function always(
     all: StoragePlan,
   ) => void,
 ) {
-  fc.assert(
+  await fc.assert(
     fc.property(anyDesiredState, nodeView, (desired, view) => {
       const all = planStorage(desired, view, abilities)
       check(storageStepsOf(all), desired, view, all)
@@ -149,24 +149,24 @@ function listingOf(view: NodeStorageView, uid: string): PoolListing | undefined 
 }
 
 describe('every storage plan', () => {
-  it('removes only items that the desired state marks as Absent', () => {
-    always((steps, desired) => {
+  it('removes only items that the desired state marks as Absent', async () => {
+    await always((steps, desired) => {
       for (const step of steps) {
         if (step.type.startsWith('Remove')) expect(intentOf(desired, step)).toBe('Absent')
       }
     })
   })
 
-  it('creates only items that the desired state marks as Present', () => {
-    always((steps, desired) => {
+  it('creates only items that the desired state marks as Present', async () => {
+    await always((steps, desired) => {
       for (const step of steps) {
         if (isProvisioningStep(step)) expect(intentOf(desired, step)).toBe('Present')
       }
     })
   })
 
-  it('never recreates a volume that once existed', () => {
-    always((steps, desired, view) => {
+  it('never recreates a volume that once existed', async () => {
+    await always((steps, desired, view) => {
       for (const step of steps) {
         if (step.type !== 'EnsureReplica' || !step.creates) continue
 
@@ -177,8 +177,8 @@ describe('every storage plan', () => {
     })
   })
 
-  it('never retakes a snapshot that once existed', () => {
-    always((steps, desired, view) => {
+  it('never retakes a snapshot that once existed', async () => {
+    await always((steps, desired, view) => {
       for (const step of steps) {
         if (step.type !== 'CreateSnapshot') continue
 
@@ -189,8 +189,8 @@ describe('every storage plan', () => {
     })
   })
 
-  it('reports an item as Ready only if the desired state marks it as provisioned', () => {
-    always((_, desired, __, all) => {
+  it('reports an item as Ready only if the desired state marks it as provisioned', async () => {
+    await always((_, desired, __, all) => {
       for (const [index, { observed, created }] of all.replicas.entries()) {
         const { provisioned } = desired.replicas[index]!
         if (!provisioned) expect(observed).toMatchObject({ sizeBytes: 0, devicePath: '' })
@@ -206,16 +206,16 @@ describe('every storage plan', () => {
     })
   })
 
-  it('changes volumes and snapshots only in pools that could be listed', () => {
-    always((steps, _, view) => {
+  it('changes volumes and snapshots only in pools that could be listed', async () => {
+    await always((steps, _, view) => {
       for (const step of steps) {
         if (!step.item.startsWith('pool/')) expect(listingOf(view, step.pool.uid)).toBeDefined()
       }
     })
   })
 
-  it('reports an item as Absent only after a scan did not find it', () => {
-    always((_, desired, view, all) => {
+  it('reports an item as Absent only after a scan did not find it', async () => {
+    await always((_, desired, view, all) => {
       for (const [index, { item, observed }] of all.replicas.entries()) {
         if (observed.phase !== 'Absent') continue
 
@@ -244,16 +244,16 @@ describe('every storage plan', () => {
     })
   })
 
-  it('makes no decision about an item whose last step failed, until its pool has been scanned again', () => {
-    always((steps, _, view) => {
+  it('makes no decision about an item whose last step failed, until its pool has been scanned again', async () => {
+    await always((steps, _, view) => {
       for (const step of steps) {
         expect(listingOf(view, step.pool.uid)?.uncertain.has(step.item) ?? false).toBe(false)
       }
     })
   })
 
-  it('reports every desired item exactly once, and no other', () => {
-    always((_, desired, __, all) => {
+  it('reports every desired item exactly once, and no other', async () => {
+    await always((_, desired, __, all) => {
       expect(all.pools.map(({ observed }) => observed.uid)).toEqual(
         desired.pools.map(({ uid }) => uid),
       )
@@ -266,14 +266,14 @@ describe('every storage plan', () => {
     })
   })
 
-  it('has at most one step per item', () => {
-    always((steps) => {
+  it('has at most one step per item', async () => {
+    await always((steps) => {
       expect(new Set(steps.map(({ item }) => item)).size).toBe(steps.length)
     })
   })
 
-  it('converges: executing successive plans leads to a state that needs no step', () => {
-    always((_, desired, view) => {
+  it('converges: executing successive plans leads to a state that needs no step', async () => {
+    await always((_, desired, view) => {
       let now = view
       for (let round = 0; round < 6; round++) {
         const steps = storageStepsOf(planStorage(desired, now, abilities))

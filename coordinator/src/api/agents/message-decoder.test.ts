@@ -34,11 +34,11 @@ function heartbeat([time = 0, disk = 0, module = 0, sensor = 0]: readonly number
 
 const metricsOf = (message: AgentMessage) => (message as { readings: HardwareReadings }).readings
 
-it('the caching decoder gives the same result as a stateless decoder for every message of an agent session', () => {
+it('the caching decoder gives the same result as a stateless decoder for every message of an agent session', async () => {
   const parts = fc.array(fc.nat(2), { minLength: 4, maxLength: 4 })
   const hello: AgentMessage = { type: 'hello', hello: helloOf('n0', { os: 'long '.repeat(99) }) }
   const others = fc.constantFrom<AgentMessage>(hello, { type: 'heartbeat', ledgerGeneration: 3 })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.oneof(parts.map(heartbeat), others)), (messages) => {
       const read = createAgentMessageDecoder()
       for (const bytes of messages.map(encode)) expect(read(bytes)).toStrictEqual(plainly(bytes))

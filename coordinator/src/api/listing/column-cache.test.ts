@@ -5,10 +5,10 @@ import { getCachedRows } from './column-cache.ts'
 
 const field = { path: 'text', isStored: true, read: (record: { text: string }) => record.text }
 
-it("cached field values match the table's records after any inserts, updates and deletes between two reads", () => {
+it("cached field values match the table's records after any inserts, updates and deletes between two reads", async () => {
   const id = fc.string({ minLength: 1, maxLength: 2, unit: fc.constantFrom('a', 'b', 'c') })
   const write = fc.record({ id, text: fc.option(fc.string({ maxLength: 2 }), { nil: undefined }) })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.array(write, { maxLength: 6 })), (looks) => {
       const table = createTable<{ text: string }>()
       for (const writes of looks) {

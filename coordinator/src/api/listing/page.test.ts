@@ -170,8 +170,8 @@ describe('paging through a table that changes', () => {
 
   const keyAt = (one: string) => read(item(one)) ?? 0
 
-  it('neither skips nor repeats records that exist throughout', () => {
-    fc.assert(
+  it('neither skips nor repeats records that exist throughout', async () => {
+    await fc.assert(
       fc.property(scenario, ({ initial, changes, isByKey, order, size }) => {
         const table = tableOf(...initial.map((one) => item(one)))
         const stayed = new Set(initial)

@@ -15,8 +15,8 @@ const part = fc.record({
   isDescending: fc.boolean(),
 })
 
-it('a partial sort returns the same slice as a full sort', () => {
-  fc.assert(
+it('a partial sort returns the same slice as a full sort', async () => {
+  await fc.assert(
     fc.property(keys as fc.Arbitrary<SortKey[]>, part, (all, { isDescending, limit, skip }) => {
       const whole = all
         .map((key, index) => ({ key, index }))

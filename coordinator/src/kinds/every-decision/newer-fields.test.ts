@@ -60,7 +60,7 @@ const recordsOf = (state: StateView) =>
     return table.sortedIds().map((id) => ({ kind, id, value: table.get(id) as Newer }))
   })
 
-it('an update preserves record fields that a newer version has added', () => {
+it('an update preserves record fields that a newer version has added', async () => {
   const keeps = fc.property(arbitraryWalks(30), (actions) => {
     const world = createPopulatedWorld()
     for (const action of actions) {
@@ -93,5 +93,5 @@ it('an update preserves record fields that a newer version has added', () => {
     }
   })
 
-  fc.assert(keeps, walkRunOptions(60))
+  await fc.assert(keeps, walkRunOptions(60))
 })

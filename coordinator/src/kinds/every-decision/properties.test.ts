@@ -454,8 +454,8 @@ const REPEATABLE: ReadonlySet<Command['type']> = new Set<Command['type']>([
 ])
 
 describe('at every step of a random command sequence', () => {
-  it.each(Object.entries(PROPERTIES))('%s', (_name, property) => {
-    fc.assert(
+  it.each(Object.entries(PROPERTIES))('%s', async (_name, property) => {
+    await fc.assert(
       fc.property(arbitraryWalks(100), (actions) => void walk(actions, property)),
       walkRunOptions(60),
     )
@@ -463,8 +463,8 @@ describe('at every step of a random command sequence', () => {
 })
 
 describe('at the end of a random command sequence', () => {
-  it('all pending work finishes once the nodes apply their desired state', () => {
-    fc.assert(
+  it('all pending work finishes once the nodes apply their desired state', async () => {
+    await fc.assert(
       fc.property(arbitraryWalks(100), (actions) => {
         const world = walk(actions, () => () => undefined)
         settle(world)

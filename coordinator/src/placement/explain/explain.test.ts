@@ -209,7 +209,7 @@ describe('a placement explanation', () => {
     expect(() => explain('n9')).toThrow('node "n9" does not exist')
   })
 
-  it('has score totals and rejection counts that match its per-pool entries, for any volume request', () => {
+  it('has score totals and rejection counts that match its per-pool entries, for any volume request', async () => {
     const demand = fc.record({
       replicas: fc.integer({ min: 1, max: 3 }),
       sizeBytes: fc.constantFrom(GIB, 20 * GIB, 60 * GIB, 300 * GIB),
@@ -220,7 +220,7 @@ describe('a placement explanation', () => {
       { maxLength: 6 },
     )
 
-    fc.assert(
+    await fc.assert(
       fc.property(demand, volumes, (changes, placed) => {
         const scene = nodes(5)
         for (const [index, { node, sizeGib }] of placed.entries()) {

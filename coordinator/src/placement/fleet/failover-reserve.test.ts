@@ -9,8 +9,8 @@ const entry = fc.record({
   amount: fc.integer({ min: 1, max: 9 }),
 })
 
-it("a node's failover reserve equals its largest load from any one failure domain, as loads are added and removed", () => {
-  fc.assert(
+it("a node's failover reserve equals its largest load from any one failure domain, as loads are added and removed", async () => {
+  await fc.assert(
     fc.property(fc.array(entry), fc.array(fc.nat()), (entries, removals) => {
       const reserve = createFailoverReserve(NODES)
       for (const { amount, domain, node } of entries) reserve.add(node, domain, amount)

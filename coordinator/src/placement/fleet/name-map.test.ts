@@ -18,7 +18,7 @@ const steps = fc.array(
   { maxLength: 25, size: 'max' },
 )
 
-it('a name map and its copies behave like independent Maps', () => {
+it('a name map and its copies behave like independent Maps', async () => {
   const isAsMaps = fc.property(steps, (all) => {
     const pairs: [NameMap<Thing>, Map<string, Thing>][] = [[createNameMap(), new Map()]]
     for (const [step, { count, first, is, which }] of all.entries()) {
@@ -55,5 +55,5 @@ it('a name map and its copies behave like independent Maps', () => {
     })
   })
 
-  fc.assert(isAsMaps, { numRuns: 60 })
+  await fc.assert(isAsMaps, { numRuns: 60 })
 })

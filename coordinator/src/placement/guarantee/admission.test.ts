@@ -229,8 +229,8 @@ const anyVms = fc.array(
 )
 
 describe('N+1 guarantees in random clusters', () => {
-  it('VMs with an assigned failover node survive the loss of any rack or node', () => {
-    fc.assert(
+  it('VMs with an assigned failover node survive the loss of any rack or node', async () => {
+    await fc.assert(
       fc.property(anyVms, (vms) => {
         const fleet = createTestFleet(SIX)
         for (const [i, { gib, node }] of vms.entries()) putVm(fleet, `m${i}`, gib, `n${node + 1}`)
@@ -255,8 +255,8 @@ describe('N+1 guarantees in random clusters', () => {
     )
   })
 
-  it('a placement chosen with a failover node violates no rack or node guarantee', () => {
-    fc.assert(
+  it('a placement chosen with a failover node violates no rack or node guarantee', async () => {
+    await fc.assert(
       fc.property(anyVms, (vms) => {
         const fleet = createTestFleet(SIX)
         const chooser = createChooser(fleet)

@@ -340,9 +340,9 @@ describe('verifying the loss of many failure domains at once', () => {
 })
 
 describe('loss verification in random clusters', () => {
-  it('verifyLoss agrees with exhaustive search, and every restart that it plans fits', () => {
+  it('verifyLoss agrees with exhaustive search, and every restart that it plans fits', async () => {
     let broken = 0
-    fc.assert(
+    await fc.assert(
       fc.property(anyFleet, ({ fleet, rules }) => {
         for (const check of verifyLoss(fleet, rules, 'rack').checks) {
           const possible = bruteForce(fleet, rules, check.domains[0]!)

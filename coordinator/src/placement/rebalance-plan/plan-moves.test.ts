@@ -117,8 +117,8 @@ function carryOut(world: World, plan: ReturnType<typeof planMoves>): string[] {
 }
 
 describe('a rebalance plan', () => {
-  it('completes every move when executed, and lowers the imbalance to the predicted value', () => {
-    fc.assert(
+  it('completes every move when executed, and lowers the imbalance to the predicted value', async () => {
+    await fc.assert(
       fc.property(draws, (draw) => {
         const world = lopsided(draw)
         const plan = planMoves(world.state, SPREAD)

@@ -104,8 +104,8 @@ function allows(node: number, own: PlacementRules, neighbours: readonly Neighbou
 }
 
 describe('affinity and group rules', () => {
-  it('allow exactly the nodes that a reference implementation allows, for random rules and existing workloads', () => {
-    fc.assert(
+  it('allow exactly the nodes that a reference implementation allows, for random rules and existing workloads', async () => {
+    await fc.assert(
       fc.property(situation, ({ neighbours, own }) => {
         const view = fleetView(sceneOf(neighbours).state)
         const demand = vmDemand({ rules: own })

@@ -45,8 +45,8 @@ function expectSame(state: StateView): void {
 }
 
 describe("the fleet view (the scheduler's cached model of the cluster)", () => {
-  it('matches a view built from scratch after each incremental update with a random change', () => {
-    fc.assert(
+  it('matches a view built from scratch after each incremental update with a random change', async () => {
+    await fc.assert(
       fc.property(arbitraryWalks(60), (actions) => {
         const world = createPopulatedWorld()
         for (const action of actions) {
@@ -65,8 +65,8 @@ describe("the fleet view (the scheduler's cached model of the cluster)", () => {
     )
   })
 
-  it('follows changes to a scratch copy of the cluster state without affecting the view of the original state', () => {
-    fc.assert(
+  it('follows changes to a scratch copy of the cluster state without affecting the view of the original state', async () => {
+    await fc.assert(
       fc.property(arbitraryWalks(30), arbitraryWalks(30), (first, then) => {
         const [origin, ahead] = [createPopulatedWorld(), createPopulatedWorld()]
 
@@ -95,14 +95,14 @@ describe("the fleet view (the scheduler's cached model of the cluster)", () => {
     )
   })
 
-  it('gives the same allowed pools from its cache as a fresh computation does, after each random change', () => {
+  it('gives the same allowed pools from its cache as a fresh computation does, after each random change', async () => {
     const demands = [
       volumeDemand(),
       volumeDemand({ replicas: 2 }),
       volumeDemand({ pool: 'p0', rules: { nodes: ['n0', 'n1'] } }),
     ]
 
-    fc.assert(
+    await fc.assert(
       fc.property(arbitraryWalks(40), (actions) => {
         const world = createPopulatedWorld()
         for (const action of actions) {
@@ -156,10 +156,10 @@ describe("the fleet view (the scheduler's cached model of the cluster)", () => {
     expectSame(scene.state)
   })
 
-  it('matches a view built from scratch after nodes and pools that hold workloads are added or removed', () => {
+  it('matches a view built from scratch after nodes and pools that hold workloads are added or removed', async () => {
     const [node, name] = [fc.constantFrom('n1', 'n2', 'n3', 'n4'), fc.constantFrom('x', 'y', 'z')]
     const step = fc.record({ act: fc.nat(10), node, other: node, name, looks: fc.boolean() })
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 30, size: 'max' }), (steps) => {
         const scene = createPlacementFixture()
         const guarantee = { failureDomain: RACK, losses: 1, mode: 'Enforce' } as const

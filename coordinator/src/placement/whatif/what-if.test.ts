@@ -402,8 +402,8 @@ function playPossible(
 }
 
 describe('properties of what-if simulations', () => {
-  it('a simulation never modifies its input model', () => {
-    fc.assert(
+  it('a simulation never modifies its input model', async () => {
+    await fc.assert(
       fc.property(anyCluster, fc.array(anyStep, { maxLength: 6 }), (fleet, steps) => {
         const before = contentsOf(fleet)
         const versions = [...fleet.nodeVersion]
@@ -415,9 +415,9 @@ describe('properties of what-if simulations', () => {
     )
   })
 
-  it('repeating a failure after the nodes have returned gives the same result', () => {
+  it('repeating a failure after the nodes have returned gives the same result', async () => {
     let moved = 0
-    fc.assert(
+    await fc.assert(
       fc.property(anyCluster, fc.nat(6), (fleet, row) => {
         const node = `n${row % fleet.nodeCount}`
         const fail: WhatIfStep = { type: 'FailNode', node }
@@ -437,8 +437,8 @@ describe('properties of what-if simulations', () => {
     expect(moved).toBeGreaterThan(300)
   })
 
-  it('failing nodes and then bringing them back restores the original placements exactly', () => {
-    fc.assert(
+  it('failing nodes and then bringing them back restores the original placements exactly', async () => {
+    await fc.assert(
       fc.property(anyCluster, fc.nat(3), (fleet, rack) => {
         const nodes = fleet.nodes.filter(({ labels }) => labels.rack === `r${rack}`)
         if (nodes.length === 0) return
@@ -457,9 +457,9 @@ describe('properties of what-if simulations', () => {
     )
   })
 
-  it('a rack failure that the guarantee check deems survivable stops only single-replica volumes and their VMs', () => {
+  it('a rack failure that the guarantee check deems survivable stops only single-replica volumes and their VMs', async () => {
     let held = 0
-    fc.assert(
+    await fc.assert(
       fc.property(anyCluster, fc.nat(3), (fleet, rack) => {
         const world = createTestClusterModel(fleet)
         const check = verifyLoss(fleet, world.rules, 'rack').checks.find(
@@ -484,8 +484,8 @@ describe('properties of what-if simulations', () => {
     expect(held, 'losses that are survived').toBeGreaterThan(100)
   })
 
-  it('no move exceeds the capacity of a node or pool', () => {
-    fc.assert(
+  it('no move exceeds the capacity of a node or pool', async () => {
+    await fc.assert(
       fc.property(anyCluster, anyStep, (fleet, step) => {
         if (step.type === 'AddNodes' || step.type === 'Place') return
 

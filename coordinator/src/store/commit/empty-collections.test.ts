@@ -3,8 +3,8 @@ import { describe, expect, it } from 'vitest'
 import { shareEmptyCollections } from './empty-collections.ts'
 
 describe('a record whose empty arrays and objects are replaced by shared instances', () => {
-  it('serializes to the text that it was parsed from', () => {
-    fc.assert(
+  it('serializes to the text that it was parsed from', async () => {
+    await fc.assert(
       fc.property(fc.jsonValue(), (value) => {
         const text = `{"__proto__":{},"value":${JSON.stringify(value)}}`
         expect(JSON.stringify(shareEmptyCollections(JSON.parse(text)))).toBe(text)

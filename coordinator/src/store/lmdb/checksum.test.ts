@@ -14,8 +14,8 @@ const value = fc.string({ unit: 'binary' })
 const revision = fc.nat({ max: 2 ** 48 - 1 })
 
 describe('a stored record', () => {
-  it('is read back exactly as it was written', () => {
-    fc.assert(
+  it('is read back exactly as it was written', async () => {
+    await fc.assert(
       fc.property(key, revision, value, (key, modRevision, value) => {
         const bytes = encodeRecord(key, modRevision, value)
         expect(decodeRecord(key, bytes)).toEqual({ modRevision, value })
@@ -24,8 +24,8 @@ describe('a stored record', () => {
     )
   })
 
-  it('fails verification if any single byte is changed', () => {
-    fc.assert(
+  it('fails verification if any single byte is changed', async () => {
+    await fc.assert(
       fc.property(key, revision, value, fc.nat(), fc.integer({ min: 1, max: 255 }), (...args) => {
         const [key, modRevision, value, at, change] = args
         const bytes = encodeRecord(key, modRevision, value)

@@ -70,13 +70,13 @@ describe('the metrics of a node', () => {
     expect(count(1500)).toBe(63)
   })
 
-  it('hold the last value of each interval, for any sequence of samples', () => {
+  it('hold the last value of each interval, for any sequence of samples', async () => {
     const report = fc.record({
       laterMinutes: fc.constantFrom(0, 0.5, 1, 1, 7, 70, 1_500),
       changes: fc.array(fc.constantFrom(1, 1, 1, 1, 1, 1, 2, undefined), { minLength: 3 }),
     })
 
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(report, { size: 'medium' }), (reports) => {
         const log = createRecentMetrics()
         const entered: { minute: number; changes: readonly (number | undefined)[] }[] = []

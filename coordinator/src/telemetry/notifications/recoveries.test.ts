@@ -40,11 +40,11 @@ function follow(options: Partial<NotificationTargetSpec>) {
   }
 }
 
-it('PagerDuty has a critical alert for exactly the nodes that are urgently offline', () => {
+it('PagerDuty has a critical alert for exactly the nodes that are urgently offline', async () => {
   const nodes = fc.subarray(Array.from({ length: 14 }, (_, index) => index))
   const steps = fc.array(fc.tuple(nodes, fc.constantFrom('Now' as const, 'Soon' as const)))
 
-  fc.assert(
+  await fc.assert(
     fc.property(steps, fc.boolean(), (history, urgentOnly) => {
       const observe = follow({ format: 'Pagerduty', urgentOnly })
       const open = new Set<string>()

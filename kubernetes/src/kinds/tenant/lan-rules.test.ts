@@ -48,7 +48,7 @@ function isPermitted(
   return isListed || !lan.blocked.some(isIn)
 }
 
-it('a NetworkPolicy allows exactly what both its rule and the setting allow', () => {
+it('a NetworkPolicy allows exactly what both its rule and the setting allow', async () => {
   const wanted = fc.record({
     cidrs: fc.array(cidr, { maxLength: 3 }),
     ports: fc.subarray([
@@ -62,7 +62,7 @@ it('a NetworkPolicy allows exactly what both its rule and the setting allow', ()
   const hasTcp = (port: number, ports: Ports = []) =>
     ports.length === 0 || ports.some((one) => one.protocol === 'TCP' && (one.port ?? port) === port)
 
-  fc.assert(
+  await fc.assert(
     fc.property(setting, wanted, (lan, rule) => {
       const rules = confinedRules(rule, lan) as {
         to: { ipBlock: { cidr: string; except?: string[] } }[]
@@ -86,8 +86,8 @@ it('a NetworkPolicy allows exactly what both its rule and the setting allow', ()
   )
 })
 
-it("Cilium's rules deny exactly what the setting does not allow", () => {
-  fc.assert(
+it("Cilium's rules deny exactly what the setting does not allow", async () => {
+  await fc.assert(
     fc.property(setting, (lan) => {
       const rules = ciliumDenials(lan) as {
         toCIDR: string[]

@@ -15,8 +15,8 @@ const method = fc.constantFrom('Reflink' as const, 'Copy' as const)
 const snapshot = fc.record({ name: label, uid: label, volumeUid: label, method })
 
 describe('file names in a file pool', () => {
-  it('parse back to the volume or snapshot metadata that they were built from, and fit in 255 characters', () => {
-    fc.assert(
+  it('parse back to the volume or snapshot metadata that they were built from, and fit in 255 characters', async () => {
+    await fc.assert(
       fc.property(volume, snapshot, fc.nat(), (v, s, removedAt) => {
         expect(parseVolumeFileName(volumeFileName(v))).toEqual(v)
         expect(parseSnapshotFileName(snapshotFileName(s))).toEqual(s)
@@ -26,8 +26,8 @@ describe('file names in a file pool', () => {
       }),
     )
   })
-  it("are unambiguous: a volume's file name never parses as a snapshot's, or vice versa", () => {
-    fc.assert(
+  it("are unambiguous: a volume's file name never parses as a snapshot's, or vice versa", async () => {
+    await fc.assert(
       fc.property(volume, snapshot, (v, s) => {
         expect(parseSnapshotFileName(volumeFileName(v))).toBeUndefined()
         expect(parseVolumeFileName(snapshotFileName(s))).toBeUndefined()

@@ -37,7 +37,7 @@ it.each<[Partial<Retention>, string]>([
   expect(times.map((time) => time.slice(5, 13)).join(' ')).toBe(expected)
 })
 
-it('backup retention keeps the same good backups whether it runs after every backup or only once, and regardless of failed backups', () => {
+it('backup retention keeps the same good backups whether it runs after every backup or only once, and regardless of failed backups', async () => {
   const count = fc.nat(3)
   const anyRules = fc.record({
     keepLast: count,
@@ -55,7 +55,7 @@ it('backup retention keeps the same good backups whether it runs after every bac
   const good = (points: readonly RecoveryPoint[]): RecoveryPoint[] =>
     points.filter((point) => point.health === 'Good')
 
-  fc.assert(
+  await fc.assert(
     fc.property(anyPoints, anyRules, (unsorted, rules) => {
       const points = unsorted.toSorted((a, b) => a.createdAt - b.createdAt)
       let kept: RecoveryPoint[] = []

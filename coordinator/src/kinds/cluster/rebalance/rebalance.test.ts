@@ -306,8 +306,8 @@ function copies(state: ClusterState): Map<string, number> {
 }
 
 describe('a rebalance under random events', () => {
-  it("breaks no placement rule or limit, and never reduces a volume's replica count", () => {
-    fc.assert(
+  it("breaks no placement rule or limit, and never reduces a volume's replica count", async () => {
+    await fc.assert(
       fc.property(walks, (actions) => {
         const cluster = populated()
         for (const step of actions) {
@@ -333,8 +333,8 @@ describe('a rebalance under random events', () => {
     )
   })
 
-  it('finishes once all nodes have applied their desired state, and gives a reason for each skipped or failed move', () => {
-    fc.assert(
+  it('finishes once all nodes have applied their desired state, and gives a reason for each skipped or failed move', async () => {
+    await fc.assert(
       fc.property(walks, (actions) => {
         const cluster = populated()
         for (const step of actions) perform(cluster, step)
@@ -362,8 +362,8 @@ describe('a rebalance under random events', () => {
     )
   })
 
-  it('makes the same decisions if the coordinator restarts before every step', () => {
-    fc.assert(
+  it('makes the same decisions if the coordinator restarts before every step', async () => {
+    await fc.assert(
       fc.property(walks, (actions) => {
         const steady = populated()
         const fresh = populated()

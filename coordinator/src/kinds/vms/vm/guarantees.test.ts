@@ -247,8 +247,8 @@ function eventsOf({ state }: World): number {
 }
 
 describe('N+1 guarantees under random cluster changes', () => {
-  it('reports unprotected VMs whenever a change leaves a VM with no node to fail over to', () => {
-    fc.assert(
+  it('reports unprotected VMs whenever a change leaves a VM with no node to fail over to', async () => {
+    await fc.assert(
       fc.property(anySteps, (steps) => {
         walk(steps, (world, _step, before) => {
           settle(world)
@@ -267,9 +267,9 @@ describe('N+1 guarantees under random cluster changes', () => {
     )
   })
 
-  it('never accepts a VM creation or migration that breaks the N+1 guarantee of a cluster that met it before', () => {
+  it('never accepts a VM creation or migration that breaks the N+1 guarantee of a cluster that met it before', async () => {
     let admitted = 0
-    fc.assert(
+    await fc.assert(
       fc.property(anySteps, (steps) => {
         walk(steps, (world, { does }, before) => {
           if (does !== 'create' && does !== 'move') return
