@@ -24,6 +24,8 @@ export interface Vsphere extends AsyncDisposable {
   readonly proxy: VsphereProxy
   /** Returns the VM's ID. */
   createVm(vm: VsphereVm): Promise<string>
+  /** Adds a distributed port group, and returns the backing of an interface in it. */
+  createPortGroup(name: string, vlanId: number): Promise<string>
   /** Calls a method of a VM, and waits for its task. */
   act(id: string, method: string, args?: string): Promise<string>
   /** The data file of a disk in the datastore. */
@@ -171,6 +173,21 @@ export async function startVsphere(directory: string, isEsx = false): Promise<Vs
 
       files.set(id, flat)
       return id
+    },
+    async createPortGroup(name, vlanId) {
+      const type = 'VmwareDistributedVirtualSwitch'
+      const id = await first(type)
+      const spec = `<spec><name>${name}</name><defaultPortConfig xsi:type="VMwareDVSPortSetting">
+        <vlan xsi:type="VmwareDistributedVirtualSwitchVlanIdSpec"><inherited>false</inherited>
+        <vlanId>${vlanId}</vlanId></vlan></defaultPortConfig><type>earlyBinding</type></spec>`
+
+      await finish(await call('AddDVPortgroup_Task', type, id, spec))
+
+      const groups = await read(type, id, 'portgroup')
+      const uuid = valueIn(await read(type, id, 'uuid'), 'val')
+      return `<backing xsi:type="VirtualEthernetCardDistributedVirtualPortBackingInfo"><port>
+        <switchUuid>${uuid}</switchUuid>
+        <portgroupKey>${groups.match(/dvportgroup-\d+/g)!.at(-1)}</portgroupKey></port></backing>`
     },
     act: async (id, method, args) => finish(await call(method, 'VirtualMachine', id, args)),
     flatFile: (id, index) => files.get(id)![index]!,
