@@ -14,18 +14,22 @@ export interface TracedPackets {
   readonly port: number
 }
 
-/** A load balancer on the way, and the packets as it sends them on; absent if it does not. */
-export interface LoadBalancerHop {
-  readonly step: TraceStep
-  readonly next?: TracedPackets
+/** How far they get, and what they meet. */
+export interface Trace {
+  readonly arrives: boolean
+  readonly steps: readonly TraceStep[]
 }
 
-/** Undefined if they are not for a load balancer of one of these routers. */
+/**
+ * Follows the packets to each backend, and reports the way to one that they reach, if any.
+ * Undefined if they are not for a load balancer of one of these routers.
+ */
 export function traceLoadBalancer(
   state: StateView,
   routers: readonly string[],
   packets: TracedPackets,
-): LoadBalancerHop | undefined {
+  follow: (forwarded: TracedPackets) => Trace,
+): Trace | undefined {
   const { port, protocol, to } = packets
   const balancer = [...state.table('loadBalancer').values()].find(
     ({ spec, status }) => status.address === to && routers.includes(spec.router),
@@ -33,7 +37,11 @@ export function traceLoadBalancer(
   if (!balancer) return undefined
 
   const subject = `load-balancer/${balancer.meta.name}`
-  const stopped = (message: string) => ({ step: { subject, passes: false, message } })
+  const stopped = (message: string): Trace => ({
+    arrives: false,
+    steps: [{ subject, passes: false, message }],
+  })
+
   const { ports } = balancer.spec
   const own = ports.find((one) => one.port === port && one.protocol === protocol)
   if (!own) {
@@ -42,12 +50,22 @@ export function traceLoadBalancer(
   }
 
   const vms = backendVms(state, balancer)
-  const [first, ...others] = vms.filter(({ message }) => message === '')
-  if (!first) return stopped(`none of its ${vms.length} backend VMs is running`)
+  const ways = vms
+    .filter(({ message }) => message === '')
+    .map(({ address, name }) => ({
+      name,
+      ...follow({ ...packets, to: address, port: own.targetPort }),
+    }))
 
-  const more = others.length > 0 ? ` or ${others.length} more` : ''
-  return {
-    step: { subject, passes: true, message: `forwards to ${first.name}${more}` },
-    next: { ...packets, to: first.address, port: own.targetPort },
-  }
+  const shown = ways.find(({ arrives }) => arrives) ?? ways[0]
+  if (!shown) return stopped(`none of its ${vms.length} backend VMs is running`)
+
+  const more = ways.length > 1 ? ` or ${ways.length - 1} more` : ''
+  const blocked = shown.arrives ? ways.filter(({ arrives }) => !arrives) : []
+  const except = blocked[0]
+    ? `, but does not reach ${blocked.length}, such as ${blocked[0].name}`
+    : ''
+
+  const step = { subject, passes: true, message: `forwards to ${shown.name}${more}${except}` }
+  return { arrives: shown.arrives, steps: [step, ...shown.steps] }
 }

@@ -10,7 +10,7 @@ import { routedNetworks } from './routed-networks.ts'
 import { isInRoutedRange, networksWithPrefixFrom } from './routed-ranges.ts'
 import { selectsPort } from './security-groups.ts'
 import { isConfined, stopsConnection, tenantEgress } from './tenant-egress.ts'
-import { type TracedPackets, traceLoadBalancer } from './trace-load-balancer.ts'
+import { type Trace, type TracedPackets, traceLoadBalancer } from './trace-load-balancer.ts'
 import {
   afterDnat,
   afterSnat,
@@ -23,12 +23,6 @@ import {
   unassignedStep,
 } from './trace-route.ts'
 
-/** How far they get, and what they meet. */
-export interface Trace {
-  readonly arrives: boolean
-  readonly steps: readonly TraceStep[]
-}
-
 type Packet = Pick<TracedPackets, 'protocol' | 'port'>
 
 /** Follows packets. Raises NOT_FOUND for a VM that is not there. */
@@ -36,13 +30,12 @@ export function tracePackets(state: StateView, { from, port, protocol, to }: Tra
   const packet = { port, protocol }
   const sources = endsOf(state, from)
   const near = sources.flatMap(({ network }) => routersNear(state, network))
-  const dealt =
+  const balanced =
     parseIpAddress(to) &&
-    traceLoadBalancer(state, near, { from, port, protocol, to: canonicalIpAddress(to) })
-  if (dealt) {
-    const { arrives, steps } = dealt.next ? tracePackets(state, dealt.next) : stoppedAt([])
-    return { arrives, steps: [dealt.step, ...steps] }
-  }
+    traceLoadBalancer(state, near, { from, ...packet, to: canonicalIpAddress(to) }, (forwarded) =>
+      tracePackets(state, forwarded),
+    )
+  if (balanced) return balanced
 
   const targets = parseIpAddress(to)
     ? endsAt(state, sources, canonicalIpAddress(to))
@@ -69,10 +62,8 @@ export function tracePackets(state: StateView, { from, port, protocol, to }: Tra
   return best ?? stopped(`vm/${from}`, `the VM has no address in the same IP family as ${to}`)
 }
 
-const stoppedAt = (steps: readonly TraceStep[]): Trace => ({ arrives: false, steps })
-
 function stopped(subject: string, message: string): Trace {
-  return stoppedAt([{ subject, passes: false, message }])
+  return { arrives: false, steps: [{ subject, passes: false, message }] }
 }
 
 /** The router of a network, and its peers. */
