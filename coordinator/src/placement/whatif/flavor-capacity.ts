@@ -93,7 +93,8 @@ function selectedNodes({ fleet }: FleetView, labelSelector: string): Uint8Array 
  * that needs no CPU or memory and runs next to a replica, so that the same counting code applies.
  */
 function requestOf(view: FleetView, flavor: Flavor): VmRequest {
-  const compiled = compileFlavor(view, flavor, flavor.name)
+  // The name breaks ties, and the count must not depend on what a client calls the flavor.
+  const compiled = compileFlavor(view, flavor, '(flavor)')
   const request: VmRequest =
     compiled.type === 'Machine'
       ? compiled.request
