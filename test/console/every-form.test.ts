@@ -4,7 +4,7 @@ import { execFileSync } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import type { Browser } from 'playwright-core'
-import { afterAll, beforeAll, expect, it, vi } from 'vitest'
+import { afterAll, afterEach, beforeAll, expect, it, vi } from 'vitest'
 import { type Cluster, startCluster } from '../manifests/cluster.ts'
 import { until } from '../programs/index.ts'
 import { startBrowser } from './browser.ts'
@@ -83,6 +83,7 @@ const INPUT: Readonly<Record<string, Input>> = {
   'vm: Set run policy': { 'Run policy': 'Halted' },
   'vm: Attach volume': { Volume: 'extra' },
   'vm: Add interface': { Network: 'other' },
+  'vm: Reserve floating IP': { 'External network': 'public' },
   'vm: Limit': { 'Bandwidth limit in Mbit/s': '100' },
   'vm: Change groups': { web: true },
   'schedule: Edit': { Suspended: true },
@@ -102,17 +103,62 @@ const INPUT: Readonly<Record<string, Input>> = {
   'tenant: Change quota': { 'Virtual CPUs': '4' },
 }
 
+/** What the "New" form of each page needs besides a name. */
+const NEW: Readonly<Record<string, Input>> = {
+  vm: { Image: 'os' },
+  network: { CIDR: '10.8.0.0/24', Gateway: '10.8.0.1' },
+  router: { 'other (10.3.0.0/24)': true },
+  'load-balancer': {
+    Router: 'edge',
+    'Network of the virtual IP': 'lan',
+    'Backend VMs': 'tier=web',
+    Port: '80',
+  },
+  schedule: { Target: 'nas' },
+  image: { Source: 'url', URL: 'http://127.0.0.1/os', 'SHA-256 or SHA-512': 'a'.repeat(64) },
+  'backup-target': {
+    Location: '/mnt/new',
+    'Recovery key': 'new',
+    'Key saved outside the cluster': true,
+  },
+  'floating-ip': { 'External network': 'public' },
+  'notification-target': { URL: 'http://127.0.0.1:1/' },
+  'ssh-key': { 'Public key': PUBLIC_KEY },
+  pool: { Node: 'sim-a-01', Type: 'FILE_THIN', Path: '/new' },
+  bridge: { Node: 'sim-a-01' },
+}
+
+/**
+ * Forms that need a certain state, or a resource that cannot be created again: their page, their
+ * input, and the commands that bring that state about. Each row builds on those before it.
+ */
+const IN_A_STATE: readonly (readonly [title: string, page: string, Input, ...string[]])[] = [
+  ['Detach', 'machines/web', {}, 'vm update web --volume system --volume extra'],
+  ['Grow', 'machines/web', { 'New size': '2GiB' }],
+  [
+    'Detach',
+    'volumes/loose',
+    {},
+    'volume create loose --size 1GiB',
+    'volume attach loose --node sim-a-01',
+  ],
+  ['Cordon', 'nodes/sim-c-01', {}],
+  ['Start maintenance', 'nodes/sim-c-01', {}],
+  ['Uncordon', 'nodes/sim-c-01', {}, 'node cordon sim-c-01'],
+  ['End maintenance', 'nodes/sim-c-01', {}, 'node maintenance enable sim-c-01'],
+]
+
 const LEFT_OUT = [
-  // They need a stopped VM, an attachment, a split brain, real disks or a Kubernetes layer.
+  // The rows above have them.
   'vm: Detach',
-  'volume: Detach',
-  'volume: Resolve split brain',
-  'volume: Create image',
-  'tenant: Download kubeconfig',
-  // They change another resource than the page's.
-  'image: New VM',
   'vm: Grow',
-  'vm: Reserve floating IP',
+  'volume: Detach',
+  // They need real disks, a split brain, or a Kubernetes layer.
+  'volume: Create image',
+  'volume: Resolve split brain',
+  'tenant: Download kubeconfig',
+  // It only fills in the form that creates a VM.
+  'image: New VM',
 ]
 
 /** Their methods have no dry run, so only `commands.test.ts` checks their commands. */
@@ -127,6 +173,8 @@ let cluster: Cluster
 let browser: Browser
 let user: User
 let token: string
+
+afterEach(() => user.page.keyboard.press('Escape'))
 
 beforeAll(async () => {
   execFileSync(process.execPath, ['console/build.ts'])
@@ -185,12 +233,13 @@ async function show(page: string, id: string): Promise<void> {
 /** Without drawn UIDs, and without what controllers change at any time. */
 function lastWrites(): unknown {
   const writes = JSON.stringify(decided.writes, (key, value) =>
-    ['conditions', 'resourceVersion', 'sequence'].includes(key) || value?.kind === 'event'
+    ['conditions', 'eventSequence', 'resourceVersion', 'sequence'].includes(key) ||
+    value?.kind === 'event'
       ? undefined
       : value,
   )
 
-  return JSON.parse(writes.replace(/\b[\da-f-]{36}\b|\bop-\w+-\w+/g, 'drawn'))
+  return JSON.parse(writes.replace(/\b[\da-f-]{36}\b|\b(op|clone)-\w+-\w+/g, 'drawn'))
 }
 
 /** What the first of the copied commands would write, after a shell has parsed it. */
@@ -198,6 +247,13 @@ async function writesOf(command: string): Promise<unknown> {
   decided.writes = []
   await dryRunCopied(cluster, command, token)
   return lastWrites()
+}
+
+async function expectSameWrites(name: string): Promise<void> {
+  const command = await user.command()
+  const ofForm = lastWrites()
+  expect.soft(ofForm, name).not.toEqual([])
+  expect.soft(await writesOf(command), `${name}: ${command}`).toEqual(ofForm)
 }
 
 /** The deleted resource may still hold the name. */
@@ -235,12 +291,7 @@ it.each(RESOURCES)(
       await buttons().getByText(title, { exact: true }).first().click()
       await user.fill(INPUT[name] ?? (title === 'Edit labels…' ? { Labels: 'tier=db' } : {}))
 
-      const command = await user.command()
-      const ofForm = lastWrites()
-      if (!WITHOUT_DRY_RUN.includes(name)) {
-        expect.soft(ofForm, name).not.toEqual([])
-        expect.soft(await writesOf(command), `${name}: ${command}`).toEqual(ofForm)
-      }
+      await (WITHOUT_DRY_RUN.includes(name) ? user.command() : expectSameWrites(name))
 
       await cluster.ok(`${noun} delete twin`)
       await create(`${noun} create twin ${flags}`)
@@ -251,5 +302,43 @@ it.each(RESOURCES)(
     }
 
     await cluster.ok(`${noun} delete twin`)
+  },
+)
+
+it.each(RESOURCES.filter(([noun]) => noun !== 'backup'))(
+  'the form for a new %s copies a command with the same result',
+  async (noun, page) => {
+    await user.visit(page)
+    decided.writes = []
+    await user.page.locator('main button:text-matches("^(New|Reserve) .*…$")').first().click()
+    await user.fill({ Name: 'fresh', ...NEW[noun] })
+
+    await expectSameWrites(noun)
+    await user.cancel()
+  },
+)
+
+it.each(IN_A_STATE)(
+  '%s on %s copies a command with the same result, and needs the UID that it showed',
+  async (title, page, input, ...commands) => {
+    for (const command of commands) await cluster.ok(command)
+    await user.visit('overview')
+    await user.visit(page)
+    if (page.startsWith('volumes')) await user.showMore()
+
+    decided.writes = []
+    await user.page.locator(`main button:text-is("${title}…")`).last().click()
+    await user.fill(input)
+    await expectSameWrites(title)
+
+    // For the coordinator, this is the same as another resource under the name.
+    await using _ = await user.page.route('**/keelson.v1.*/*', (route) => {
+      const postData = route.request().postData() ?? ''
+      return route.continue({ postData: postData.replace(/"[\da-f-]{36}"/g, '"another"') })
+    })
+
+    decided.changes = []
+    expect(await submit()).toContain('was replaced after this form was opened')
+    expect(decided.changes).toEqual([])
   },
 )

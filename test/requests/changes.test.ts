@@ -91,8 +91,12 @@ it.each([
   ['CreateSnapshot', { volume: 'data' }],
   ['CreateBackup', { virtualMachine: 'web' }],
   ['CreateBackup', { volume: 'data' }],
+  ['CreateImage', { spec: { volume: 'data' } }],
 ])('%s of %j is refused if another resource has the name of its source', async (method, source) => {
-  const { meta } = 'volume' in source ? cluster.state.volumes.get('shop/data')! : web()
+  const { meta } = JSON.stringify(source).includes('volume')
+    ? cluster.state.volumes.get('shop/data')!
+    : web()
+
   const request = { name: 'guarded', ...source, dryRun: true }
   await cluster.submit(method, { ...request, expectedSourceUid: meta.uid }, 'shop')
 

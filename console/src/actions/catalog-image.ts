@@ -43,7 +43,11 @@ async function startImport(
   { sendUnchecked }: RunContext,
 ): Promise<{ readonly image?: Image | undefined } | undefined> {
   try {
-    return await sendUnchecked(createImage, { name, spec: { catalog: name } })
+    return await sendUnchecked(createImage, {
+      name,
+      spec: { catalog: name },
+      expectedSourceUid: '',
+    })
   } catch (error) {
     if (!(error instanceof ApiCallError) || error.reason !== 'name-in-use') throw error
 

@@ -130,6 +130,7 @@ export const CREATE_IMAGE: Action<Managed> = {
         name,
         tenant,
         spec: { sha256, ...visibilityOf(values) },
+        expectedSourceUid: '',
       })
 
       return `${name}: from ${file.name}, ${bytes(file.size)}`
@@ -140,6 +141,7 @@ export const CREATE_IMAGE: Action<Managed> = {
       name,
       tenant,
       spec: { ...source, ...visibilityOf(values) },
+      expectedSourceUid: values.volumeUid ?? '',
     })
 
     return `${name}: from ${catalog || volume || url}`
@@ -153,7 +155,7 @@ export const IMAGE_FROM_VOLUME: Action<Volume> = {
   isForOne: true,
   fieldsOf: () => [nameField('image'), AUDIENCE_FIELD],
   run: (row, values, context) =>
-    CREATE_IMAGE.run(row, { ...values, volume: row.meta.name }, context),
+    CREATE_IMAGE.run(row, { ...values, volume: row.meta.name, volumeUid: row.meta.uid }, context),
 }
 
 /** Shares an administrator's image with all tenants, or makes it private. */

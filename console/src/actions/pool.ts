@@ -131,6 +131,7 @@ export const POOL_ACTIONS: readonly Action<StoragePool>[] = [
     async run({ meta }, _, { dryRun, onSecret, send }) {
       const { recoveryKey } = await send(revealRecoveryKey, {
         ...poolRequest(meta.name),
+        ...sameResource(meta),
       })
       if (!dryRun) onSecret?.(recoveryKey)
       return 'The key is shown only once. Save it outside the cluster.'

@@ -43,9 +43,10 @@ export interface ResourceForm<Row extends StoredResource, Response> {
   readonly describe: (row: Row) => string
 }
 
-/** The "New …" action. */
+/** The "New …" action. `preconditionsOf` binds it to a resource that its page shows. */
 export function createAction<Row extends StoredResource, Response>(
   form: ResourceForm<Row, Response>,
+  preconditionsOf?: (values: Values) => object,
 ): Action<Managed> {
   return {
     title: `New ${form.noun}`,
@@ -61,7 +62,7 @@ export function createAction<Row extends StoredResource, Response>(
     async run(_, values, { send }) {
       const { name = '', tenant } = values
       const request = { name, spec: form.specOf(values), ...(tenant && { tenant }) }
-      const response = await send(form.create, request)
+      const response = await send(form.create, { ...request, ...preconditionsOf?.(values) })
       return `${name}: ${form.describe(form.rowOf(response)!)}`
     },
   }

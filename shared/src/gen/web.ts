@@ -152,7 +152,7 @@ export const setStoragePoolOvercommit: Method<{ readonly name?: string; readonly
   answer: () => SetStoragePoolOvercommitResponseShape,
 }
 
-export const revealRecoveryKey: Method<{ readonly name?: string; readonly node?: string; readonly dryRun?: boolean }, RevealRecoveryKeyResponse> = {
+export const revealRecoveryKey: Method<{ readonly name?: string; readonly node?: string; readonly dryRun?: boolean; readonly expectedUid?: string }, RevealRecoveryKeyResponse> = {
   path: '/keelson.v1.StoragePoolService/RevealRecoveryKey',
   answer: () => RevealRecoveryKeyResponseShape,
 }
@@ -377,7 +377,7 @@ export const getAppSecret: Method<{ readonly kind?: string; readonly namespace?:
   answer: () => GetAppSecretResponseShape,
 }
 
-export const createKubeconfig: Method<{ readonly tenant?: string; readonly validForSeconds?: number; readonly apiServer?: string; readonly dryRun?: boolean }, CreateKubeconfigResponse> = {
+export const createKubeconfig: Method<{ readonly tenant?: string; readonly validForSeconds?: number; readonly apiServer?: string; readonly dryRun?: boolean; readonly expectedUid?: string }, CreateKubeconfigResponse> = {
   path: '/keelson.v1.AppService/CreateKubeconfig',
   answer: () => CreateKubeconfigResponseShape,
 }
@@ -887,7 +887,7 @@ export const watchEvents: Method<{ readonly subject?: string; readonly afterSequ
   answer: () => WatchEventsResponseShape,
 }
 
-export const createFloatingIp: Method<{ readonly name?: string; readonly spec?: object; readonly labels?: Readonly<Record<string, string>>; readonly dryRun?: boolean; readonly tenant?: string }, CreateFloatingIpResponse> = {
+export const createFloatingIp: Method<{ readonly name?: string; readonly spec?: object; readonly labels?: Readonly<Record<string, string>>; readonly dryRun?: boolean; readonly tenant?: string; readonly expectedSourceUid?: string }, CreateFloatingIpResponse> = {
   path: '/keelson.v1.FloatingIpService/CreateFloatingIp',
   answer: () => CreateFloatingIpResponseShape,
 }
@@ -947,7 +947,7 @@ export const deleteHardwareProfile: Method<{ readonly name?: string; readonly dr
   answer: () => DeleteHardwareProfileResponseShape,
 }
 
-export const createImage: Method<{ readonly name?: string; readonly spec?: object; readonly labels?: Readonly<Record<string, string>>; readonly dryRun?: boolean; readonly tenant?: string }, CreateImageResponse> = {
+export const createImage: Method<{ readonly name?: string; readonly spec?: object; readonly labels?: Readonly<Record<string, string>>; readonly dryRun?: boolean; readonly tenant?: string; readonly expectedSourceUid?: string }, CreateImageResponse> = {
   path: '/keelson.v1.ImageService/CreateImage',
   answer: () => CreateImageResponseShape,
 }

@@ -1,15 +1,15 @@
 /** Renders the floating IPs without a reservation, and the button that reserves one. */
+import type { VirtualMachine } from '@keelson/shared/model'
 import type { JSX } from 'preact'
 import {
   ActionButtons,
   FLOATING_IP_ACTIONS,
   type FloatingIp,
-  NEW_RESOURCE,
   type Values,
 } from '../../actions/index.ts'
 import { type Column, Table } from '../../components/index.ts'
 import { routeHref } from '../../route.ts'
-import { RESERVE_IP } from './reserved-ip-actions.ts'
+import { reserveIpFor } from './reserved-ip-actions.ts'
 
 const COLUMNS: readonly Column<FloatingIp>[] = [
   ['Address', ({ address }) => address, 'strong'],
@@ -42,13 +42,14 @@ export function FloatingIpTable({
   )
 }
 
-export function NewFloatingIp({ preset }: { readonly preset: Values }): JSX.Element {
+export function NewFloatingIp({
+  preset,
+  vm,
+}: {
+  readonly preset: Values
+  readonly vm: VirtualMachine
+}): JSX.Element {
   return (
-    <ActionButtons
-      actions={[{ ...RESERVE_IP, preset }]}
-      rows={[NEW_RESOURCE]}
-      noun="floating IP"
-      small
-    />
+    <ActionButtons actions={[{ ...reserveIpFor(vm.meta), preset }]} rows={[vm]} noun="VM" small />
   )
 }

@@ -1,5 +1,5 @@
 /** Defines the dialogs that reserve, assign and release floating IPs. */
-import type { FloatingIp } from '@keelson/shared/model'
+import type { FloatingIp, ObjectMeta } from '@keelson/shared/model'
 import {
   createFloatingIp,
   deleteFloatingIp,
@@ -13,6 +13,7 @@ import {
   editAction,
   type Managed,
   type ResourceForm,
+  type Values,
 } from '../../actions/index.ts'
 import { type Field, isExternal, networkOptions, useVmOptions } from '../../forms/index.ts'
 
@@ -72,6 +73,12 @@ const FORM: ResourceForm<FloatingIp, GetFloatingIpResponse> = {
 
 /** Reserves a floating IP. */
 export const RESERVE_IP: Action<Managed> = { ...createAction(FORM), title: 'Reserve floating IP' }
+
+/** Reserves one on the page of a VM, which the user can still exchange for another. */
+export function reserveIpFor({ name, uid }: ObjectMeta): Action<Managed> {
+  const sameVm = ({ vm }: Values): object => (vm === name ? { expectedSourceUid: uid } : {})
+  return { ...createAction(FORM, sameVm), title: RESERVE_IP.title }
+}
 
 /** Actions on reserved floating IPs. */
 export const RESERVED_IP_ACTIONS: readonly Action<FloatingIp>[] = [

@@ -1,7 +1,7 @@
 /** Defines the dialog that downloads a tenant's kubeconfig. */
 import type { Tenant } from '@keelson/shared/model'
 import { createKubeconfig } from '@keelson/shared/web'
-import type { Action } from '../../actions/index.ts'
+import { type Action, sameResource } from '../../actions/index.ts'
 import { saveFile } from '../../components/index.ts'
 
 const DAY_SECONDS = 86_400
@@ -32,6 +32,7 @@ export const DOWNLOAD_KUBECONFIG: Action<Tenant> = {
       tenant: meta.name,
       validForSeconds,
       apiServer,
+      ...sameResource(meta),
     })
 
     const file = `${meta.name}.conf`

@@ -144,6 +144,7 @@ export function VmFloatingIps({ of: vm }: Props): JSX.Element {
       aside={
         ips.length + reserved.length === 0 && (
           <NewFloatingIp
+            vm={vm}
             preset={{
               name: localName(vm.meta.name),
               vm: vm.meta.name,

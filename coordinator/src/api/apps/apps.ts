@@ -8,7 +8,7 @@ import { KeelsonError } from '@keelson/shared/errors'
 import type { CallContext, ServiceHandlers, UnaryMethod } from '@keelson/shared/grpc'
 import type { App } from '@keelson/shared/model'
 import type { Clock } from '@keelson/shared/runtime'
-import { type CommandOf, requireFound } from '../../kinds/index.ts'
+import { type CommandOf, enforcePreconditions } from '../../kinds/index.ts'
 import { requireReadAccess, requireWriteAccess } from '../authorization.ts'
 import { paginateTable, parseListQuery } from '../listing/index.ts'
 import { authorizeMutation } from '../mutation.ts'
@@ -47,8 +47,9 @@ export function appHandlers(current: CurrentTerm, clock: Clock): Service {
     },
     async createKubeconfig(request, context) {
       const { submit, term } = authorizeMutation(current, context)
-      const { dryRun, tenant } = request
-      requireFound(term.pipeline.state.table('tenant').get(tenant), 'tenant', tenant)
+      const { dryRun, expectedUid: uid = '', tenant } = request
+      const expected = { noun: 'tenant', id: tenant, uid, generation: 0 }
+      enforcePreconditions(term.pipeline.state, { conditions: { expected } })
 
       const response = await forwardToLayer(
         term,

@@ -107,8 +107,9 @@ function withNode(request: ChangeRequest): ChangeRequest {
   return { ...request, name: localName(name), node, ...(spec && { spec: { ...spec, node } }) }
 }
 
-/** What a new snapshot or backup is taken of. */
-function sourceOf({ virtualMachine, volume }: Message): { noun: string; id: string } {
+/** What a new snapshot, backup or image is taken of, or what a new floating IP leads to. */
+function sourceOf(request: ChangeRequest): { noun: string; id: string } {
+  const { virtualMachine, volume } = { ...request.spec, ...request }
   if (virtualMachine) return { noun: 'vm', id: virtualMachine as string }
   if (!volume) refuseField('expected_source_uid', 'applies only to a volume or VM')
 

@@ -31,7 +31,10 @@ interface ResourceReference {
 }
 
 /** Raises FAILED_PRECONDITION for another UID, and ABORTED for another generation. */
-export function enforcePreconditions(state: StateView, { conditions }: Stamp): void {
+export function enforcePreconditions(
+  state: StateView,
+  { conditions }: Pick<Stamp, 'conditions'>,
+): void {
   if (!conditions?.expected) return
 
   const { generation, id, noun, uid } = conditions.expected

@@ -429,6 +429,8 @@ export interface CreateKubeconfigRequest {
   apiServer: string;
   /** Validate the request without issuing a token. */
   dryRun: boolean;
+  /** FAILED_PRECONDITION unless the tenant has this meta.uid. */
+  expectedUid?: string | undefined;
 }
 
 /** A kubeconfig. */
@@ -2727,7 +2729,7 @@ export const ListBundleComponentsResponse: MessageFns<ListBundleComponentsRespon
 };
 
 function createBaseCreateKubeconfigRequest(): CreateKubeconfigRequest {
-  return { tenant: "", validForSeconds: 0, apiServer: "", dryRun: false };
+  return { tenant: "", validForSeconds: 0, apiServer: "", dryRun: false, expectedUid: undefined };
 }
 
 export const CreateKubeconfigRequest: MessageFns<CreateKubeconfigRequest> = {
@@ -2743,6 +2745,9 @@ export const CreateKubeconfigRequest: MessageFns<CreateKubeconfigRequest> = {
     }
     if (message.dryRun !== false) {
       writer.uint32(32).bool(message.dryRun);
+    }
+    if (message.expectedUid !== undefined) {
+      writer.uint32(42).string(message.expectedUid);
     }
     return writer;
   },
@@ -2792,6 +2797,14 @@ export const CreateKubeconfigRequest: MessageFns<CreateKubeconfigRequest> = {
             message.dryRun = reader.bool();
             continue;
           }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.expectedUid = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2822,6 +2835,11 @@ export const CreateKubeconfigRequest: MessageFns<CreateKubeconfigRequest> = {
         : isSet(object.dry_run)
         ? globalThis.Boolean(object.dry_run)
         : false,
+      expectedUid: isSet(object.expectedUid)
+        ? globalThis.String(object.expectedUid)
+        : isSet(object.expected_uid)
+        ? globalThis.String(object.expected_uid)
+        : undefined,
     };
   },
 
@@ -2839,6 +2857,9 @@ export const CreateKubeconfigRequest: MessageFns<CreateKubeconfigRequest> = {
     if (message.dryRun !== false) {
       obj.dryRun = message.dryRun;
     }
+    if (message.expectedUid !== undefined) {
+      obj.expectedUid = message.expectedUid;
+    }
     return obj;
   },
 
@@ -2851,6 +2872,7 @@ export const CreateKubeconfigRequest: MessageFns<CreateKubeconfigRequest> = {
     message.validForSeconds = object.validForSeconds ?? 0;
     message.apiServer = object.apiServer ?? "";
     message.dryRun = object.dryRun ?? false;
+    message.expectedUid = object.expectedUid ?? undefined;
     return message;
   },
 };

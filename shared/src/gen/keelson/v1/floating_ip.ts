@@ -143,6 +143,8 @@ export interface CreateFloatingIpRequest {
   dryRun: boolean;
   /** Tenant that owns it; empty for no tenant. */
   tenant: string;
+  /** FAILED_PRECONDITION unless spec.virtual_machine has this meta.uid. */
+  expectedSourceUid?: string | undefined;
 }
 
 export interface CreateFloatingIpRequest_LabelsEntry {
@@ -662,7 +664,7 @@ export const FloatingIpStatus: MessageFns<FloatingIpStatus> = {
 };
 
 function createBaseCreateFloatingIpRequest(): CreateFloatingIpRequest {
-  return { name: "", spec: undefined, labels: {}, dryRun: false, tenant: "" };
+  return { name: "", spec: undefined, labels: {}, dryRun: false, tenant: "", expectedSourceUid: undefined };
 }
 
 export const CreateFloatingIpRequest: MessageFns<CreateFloatingIpRequest> = {
@@ -681,6 +683,9 @@ export const CreateFloatingIpRequest: MessageFns<CreateFloatingIpRequest> = {
     }
     if (message.tenant !== "") {
       writer.uint32(42).string(message.tenant);
+    }
+    if (message.expectedSourceUid !== undefined) {
+      writer.uint32(4106).string(message.expectedSourceUid);
     }
     return writer;
   },
@@ -741,6 +746,14 @@ export const CreateFloatingIpRequest: MessageFns<CreateFloatingIpRequest> = {
             message.tenant = reader.string();
             continue;
           }
+          case 513: {
+            if (tag !== 4106) {
+              break;
+            }
+
+            message.expectedSourceUid = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -777,6 +790,11 @@ export const CreateFloatingIpRequest: MessageFns<CreateFloatingIpRequest> = {
         ? globalThis.Boolean(object.dry_run)
         : false,
       tenant: isSet(object.tenant) ? globalThis.String(object.tenant) : "",
+      expectedSourceUid: isSet(object.expectedSourceUid)
+        ? globalThis.String(object.expectedSourceUid)
+        : isSet(object.expected_source_uid)
+        ? globalThis.String(object.expected_source_uid)
+        : undefined,
     };
   },
 
@@ -803,6 +821,9 @@ export const CreateFloatingIpRequest: MessageFns<CreateFloatingIpRequest> = {
     if (message.tenant !== "") {
       obj.tenant = message.tenant;
     }
+    if (message.expectedSourceUid !== undefined) {
+      obj.expectedSourceUid = message.expectedSourceUid;
+    }
     return obj;
   },
 
@@ -826,6 +847,7 @@ export const CreateFloatingIpRequest: MessageFns<CreateFloatingIpRequest> = {
     );
     message.dryRun = object.dryRun ?? false;
     message.tenant = object.tenant ?? "";
+    message.expectedSourceUid = object.expectedSourceUid ?? undefined;
     return message;
   },
 };

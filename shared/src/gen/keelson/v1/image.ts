@@ -203,6 +203,8 @@ export interface CreateImageRequest {
   dryRun: boolean;
   /** Tenant that owns it; empty for the administrator. */
   tenant: string;
+  /** FAILED_PRECONDITION unless spec.volume has this meta.uid. */
+  expectedSourceUid?: string | undefined;
 }
 
 export interface CreateImageRequest_LabelsEntry {
@@ -1005,7 +1007,7 @@ export const ImageCopy: MessageFns<ImageCopy> = {
 };
 
 function createBaseCreateImageRequest(): CreateImageRequest {
-  return { name: "", spec: undefined, labels: {}, dryRun: false, tenant: "" };
+  return { name: "", spec: undefined, labels: {}, dryRun: false, tenant: "", expectedSourceUid: undefined };
 }
 
 export const CreateImageRequest: MessageFns<CreateImageRequest> = {
@@ -1024,6 +1026,9 @@ export const CreateImageRequest: MessageFns<CreateImageRequest> = {
     }
     if (message.tenant !== "") {
       writer.uint32(42).string(message.tenant);
+    }
+    if (message.expectedSourceUid !== undefined) {
+      writer.uint32(4106).string(message.expectedSourceUid);
     }
     return writer;
   },
@@ -1084,6 +1089,14 @@ export const CreateImageRequest: MessageFns<CreateImageRequest> = {
             message.tenant = reader.string();
             continue;
           }
+          case 513: {
+            if (tag !== 4106) {
+              break;
+            }
+
+            message.expectedSourceUid = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1120,6 +1133,11 @@ export const CreateImageRequest: MessageFns<CreateImageRequest> = {
         ? globalThis.Boolean(object.dry_run)
         : false,
       tenant: isSet(object.tenant) ? globalThis.String(object.tenant) : "",
+      expectedSourceUid: isSet(object.expectedSourceUid)
+        ? globalThis.String(object.expectedSourceUid)
+        : isSet(object.expected_source_uid)
+        ? globalThis.String(object.expected_source_uid)
+        : undefined,
     };
   },
 
@@ -1146,6 +1164,9 @@ export const CreateImageRequest: MessageFns<CreateImageRequest> = {
     if (message.tenant !== "") {
       obj.tenant = message.tenant;
     }
+    if (message.expectedSourceUid !== undefined) {
+      obj.expectedSourceUid = message.expectedSourceUid;
+    }
     return obj;
   },
 
@@ -1167,6 +1188,7 @@ export const CreateImageRequest: MessageFns<CreateImageRequest> = {
     );
     message.dryRun = object.dryRun ?? false;
     message.tenant = object.tenant ?? "";
+    message.expectedSourceUid = object.expectedSourceUid ?? undefined;
     return message;
   },
 };

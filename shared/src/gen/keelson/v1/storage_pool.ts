@@ -520,6 +520,8 @@ export interface RevealRecoveryKeyRequest {
   node: string;
   /** Validate the request without contacting the node. */
   dryRun: boolean;
+  /** FAILED_PRECONDITION unless the resource has this meta.uid. */
+  expectedUid?: string | undefined;
 }
 
 /** A recovery key. */
@@ -3523,7 +3525,7 @@ export const SetStoragePoolOvercommitResponse: MessageFns<SetStoragePoolOvercomm
 };
 
 function createBaseRevealRecoveryKeyRequest(): RevealRecoveryKeyRequest {
-  return { name: "", node: "", dryRun: false };
+  return { name: "", node: "", dryRun: false, expectedUid: undefined };
 }
 
 export const RevealRecoveryKeyRequest: MessageFns<RevealRecoveryKeyRequest> = {
@@ -3536,6 +3538,9 @@ export const RevealRecoveryKeyRequest: MessageFns<RevealRecoveryKeyRequest> = {
     }
     if (message.dryRun !== false) {
       writer.uint32(24).bool(message.dryRun);
+    }
+    if (message.expectedUid !== undefined) {
+      writer.uint32(34).string(message.expectedUid);
     }
     return writer;
   },
@@ -3577,6 +3582,14 @@ export const RevealRecoveryKeyRequest: MessageFns<RevealRecoveryKeyRequest> = {
             message.dryRun = reader.bool();
             continue;
           }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.expectedUid = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3598,6 +3611,11 @@ export const RevealRecoveryKeyRequest: MessageFns<RevealRecoveryKeyRequest> = {
         : isSet(object.dry_run)
         ? globalThis.Boolean(object.dry_run)
         : false,
+      expectedUid: isSet(object.expectedUid)
+        ? globalThis.String(object.expectedUid)
+        : isSet(object.expected_uid)
+        ? globalThis.String(object.expected_uid)
+        : undefined,
     };
   },
 
@@ -3612,6 +3630,9 @@ export const RevealRecoveryKeyRequest: MessageFns<RevealRecoveryKeyRequest> = {
     if (message.dryRun !== false) {
       obj.dryRun = message.dryRun;
     }
+    if (message.expectedUid !== undefined) {
+      obj.expectedUid = message.expectedUid;
+    }
     return obj;
   },
 
@@ -3623,6 +3644,7 @@ export const RevealRecoveryKeyRequest: MessageFns<RevealRecoveryKeyRequest> = {
     message.name = object.name ?? "";
     message.node = object.node ?? "";
     message.dryRun = object.dryRun ?? false;
+    message.expectedUid = object.expectedUid ?? undefined;
     return message;
   },
 };
