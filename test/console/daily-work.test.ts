@@ -145,6 +145,44 @@ it('creates, edits and deletes a bridge', async () => {
   await shows('There are no bridges')
 })
 
+it('removes a bridge port with its access VLAN', async () => {
+  await cluster.ok('bridge create br-vlan --node sim-a-01 --port eth7:30 --no-wait')
+  await user.visit('bridges/sim-a-01%2Fbr-vlan')
+  await user.open('Edit', { Ports: '' })
+  await user.audit('bridge-vlans')
+  await user.dialog.getByRole('button', { name: 'Remove' }).click()
+  await user.submit()
+
+  expect((await cluster.show('bridge', 'sim-a-01/br-vlan')).spec.ports ?? []).toEqual([])
+  await cluster.ok('bridge delete sim-a-01/br-vlan')
+})
+
+it('gives an external network another bridge', async () => {
+  await cluster.ok('network create outer --subnet 192.0.2.0/24 --physical public --bridge br-old')
+  await user.visit('networks/outer')
+  await user.open('Edit', { Bridge: 'br-new' })
+  await user.audit('network-bridges')
+  await submit()
+
+  const { spec } = await cluster.show('network', 'outer')
+  expect(spec.bridgeMappings).toMatchObject([{ bridge: 'br-new' }])
+})
+
+it("deletes the snapshot of a deleted VM on its volume's page", async () => {
+  await cluster.ok('vm create gone --cpu 1 --memory 1GiB --disk 1GiB,name=root,replicas=1')
+  await cluster.ok('vm snapshot create gone before')
+  await cluster.ok('vm delete gone --keep-volumes')
+
+  await user.visit('volumes/gone-root')
+  await shows(/before\s+of gone/, user.section('VM snapshots'))
+  await user.section('VM snapshots').scrollIntoViewIfNeeded()
+  await user.audit('vm-snapshots-of-volume')
+  await user.open('Delete', {}, user.section('VM snapshots'))
+  await user.submit('before')
+
+  await expect.poll(async () => (await cluster.run('volume delete gone-root')).code).toBe(0)
+})
+
 // Simulated nodes have only file pools and fixed disks. The drain and the deletion are real, but
 // the pool's disk, the swap and the new pool are edited into the browser's traffic.
 it('guides the user through a disk replacement, and continues after a page reload', async () => {

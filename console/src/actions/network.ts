@@ -51,6 +51,32 @@ const SEGMENT_FIELDS: readonly Field[] = [
   },
 ]
 
+const BRIDGE_COLUMNS: readonly Field[] = [
+  { name: 'bridge', label: 'Bridge', kind: 'text', required: true },
+  { name: 'nodeSelector', label: 'Nodes with labels', kind: 'text', placeholder: 'All nodes' },
+]
+
+/** An existing external network can have another bridge on some nodes. */
+function bridgeFields({ bridgeMappings, kind }: NetworkSpec): readonly Field[] {
+  if (kind === 'Geneve') return []
+
+  return [
+    {
+      name: 'bridges',
+      label: 'Bridges',
+      kind: 'rows',
+      rowNoun: 'bridge',
+      columns: BRIDGE_COLUMNS,
+      initial: JSON.stringify(bridgeMappings),
+      hint: 'The first match applies. Without any, the hardware profiles decide.',
+      errorPattern: /bridge.mapping/i,
+    },
+  ]
+}
+
+const bridgeMappingsOf = (bridges: string): object[] =>
+  rowsOf(bridges).map(({ bridge, nodeSelector = '' }) => ({ bridge, nodeSelector }))
+
 const SUBNET_COLUMNS: readonly Field[] = [
   { name: 'cidr', label: 'CIDR', kind: 'text', required: true },
   { name: 'gateway', label: 'Gateway', kind: 'text', placeholder: 'None' },
@@ -99,7 +125,7 @@ const FORM: ResourceForm<Network, GetNetworkResponse> = {
     const spec = current?.spec
     const group = 'Advanced'
     return [
-      ...(spec ? [] : SEGMENT_FIELDS),
+      ...(spec ? bridgeFields(spec) : SEGMENT_FIELDS),
       {
         name: 'subnets',
         label: 'Subnets',
@@ -158,6 +184,7 @@ const FORM: ResourceForm<Network, GetNetworkResponse> = {
   specOf: (values, current) => ({
     ...(current?.spec ?? segmentOf(values)),
     ...routingSpec(values, current?.spec),
+    ...(values.bridges !== undefined && { bridgeMappings: bridgeMappingsOf(values.bridges) }),
     subnets: rowsOf(values.subnets).map((row) => subnetOf(row, current?.spec)),
     sharedWithChildren: values.share === 'yes',
     domain: values.domain || null,

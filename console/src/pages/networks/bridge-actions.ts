@@ -31,8 +31,17 @@ const BOND_COLUMNS: readonly Field[] = [
   },
 ]
 
+const VLAN_COLUMNS: readonly Field[] = [
+  { name: 'port', label: 'Port or bond', kind: 'text', required: true },
+  { name: 'vlan', label: 'VLAN ID', kind: 'number', required: true },
+]
+
 function specFields(spec?: Bridge['spec']): Field[] {
   const bonds = spec?.bonds?.map((bond) => ({ ...bond, links: bond.links.join(', ') })) ?? []
+  const vlans = Object.entries(spec?.accessVlans ?? {}).map(([port, id]) => ({
+    port,
+    vlan: `${id}`,
+  }))
 
   return [
     {
@@ -58,6 +67,16 @@ function specFields(spec?: Bridge['spec']): Field[] {
       initial: JSON.stringify(bonds),
     },
     {
+      name: 'vlans',
+      label: 'Access VLANs',
+      kind: 'rows',
+      rowNoun: 'access VLAN',
+      columns: VLAN_COLUMNS,
+      initial: JSON.stringify(vlans),
+      hint: 'These ports carry one VLAN, untagged. All others are trunks.',
+      errorPattern: /access.vlan/i,
+    },
+    {
       name: 'trial',
       label: 'Allow the management interface',
       kind: 'flag',
@@ -67,11 +86,13 @@ function specFields(spec?: Bridge['spec']): Field[] {
   ]
 }
 
-function specOf({ bonds, mtu, node, ports, trial }: Values, current?: Bridge['spec']): object {
+function specOf(values: Values, current?: Bridge['spec']): object {
+  const { bonds, mtu, node, ports, trial, vlans } = values
   return {
     ...(current ?? { node }),
     ports: listOf(ports),
     bonds: rowsOf(bonds).map((bond) => ({ ...bond, links: listOf(bond.links) })),
+    accessVlans: Object.fromEntries(rowsOf(vlans).map(({ port, vlan }) => [port, Number(vlan)])),
     mtuBytes: mtu ? Number(mtu) : null,
     trial: Boolean(trial),
   }

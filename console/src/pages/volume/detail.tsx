@@ -7,8 +7,14 @@ import {
   unreachedSoleCopy,
   type Volume,
 } from '@keelson/shared/model'
-import { getVolume, listSnapshots, listVirtualMachines } from '@keelson/shared/web'
-import { ActionButtons, SNAPSHOT_ACTIONS, VOLUME_ACTIONS } from '../../actions/index.ts'
+import { getVolume, listSnapshots, listVirtualMachines, listVmSnapshots } from '@keelson/shared/web'
+import type { JSX } from 'preact'
+import {
+  ActionButtons,
+  SNAPSHOT_ACTIONS,
+  VM_SNAPSHOT_ACTIONS,
+  VOLUME_ACTIONS,
+} from '../../actions/index.ts'
 import { Charts } from '../../charts/index.ts'
 import { Facts, QueryView, Section, State, Table } from '../../components/index.ts'
 import { useEvents, useQuery } from '../../data/index.ts'
@@ -80,6 +86,7 @@ function Parts({ of: volume }: { readonly of: Volume }) {
         />
       </Section>
       <Snapshots of={meta.name} />
+      <VmSnapshots of={meta.name} />
       <VolumeBackups of={volume} />
     </>
   )
@@ -171,6 +178,29 @@ function Snapshots({ of: volume }: { readonly of: string }) {
             </li>
           )
         })}
+      </ul>
+    </Section>
+  )
+}
+
+/** They outlive a VM that is deleted without its volumes, and then have no other page. */
+function VmSnapshots({ of: volume }: { readonly of: string }): JSX.Element | null {
+  const question = { where: [`status.disks.volume=${volume}`], orderBy: '-meta.createdAt' }
+  const { vmSnapshots = [] } =
+    useQuery(listVmSnapshots, question, { on: ['vmSnapshot'] }).value ?? {}
+  if (vmSnapshots.length === 0) return null
+
+  return (
+    <Section title="VM snapshots" note={vmSnapshots.length}>
+      <ul class="snapshots">
+        {vmSnapshots.map((snapshot) => (
+          <li key={snapshot.meta.name}>
+            <b>{snapshot.meta.name}</b>
+            <span>of {snapshot.spec.virtualMachine}</span>
+            <span class="faint">{formatDateTime(snapshot.meta.createdAt)}</span>
+            <ActionButtons actions={VM_SNAPSHOT_ACTIONS} rows={[snapshot]} noun="snapshot" small />
+          </li>
+        ))}
       </ul>
     </Section>
   )

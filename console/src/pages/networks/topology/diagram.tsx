@@ -4,6 +4,7 @@ import { truncateLabel } from '../../../format.ts'
 import { subjectHref } from '../../../status-labels.ts'
 import type { ResourceBox } from './graph.ts'
 import { assignRows } from './layout.ts'
+import type { TraceMarks } from './marks.ts'
 
 const TITLES = ['External networks', 'Routers', 'Networks', 'VMs']
 const WIDTH = 172
@@ -11,9 +12,6 @@ const HEIGHT = 44
 const GAP = 40
 const ROW = 56
 const TOP = 28
-
-/** The result of a trace by box ID. */
-export type TraceMarks = ReadonlyMap<string, 'passes' | 'blocked'>
 
 export function TopologyDiagram({
   boxes,

@@ -15,6 +15,8 @@ import type { Vertex } from './layout.ts'
 export interface ResourceBox extends Vertex {
   readonly name: string
   readonly details: string
+  /** At which a trace reaches it. */
+  readonly addresses?: readonly string[]
 }
 
 /** The diagram shows no more VMs than this. */
@@ -72,20 +74,22 @@ export function useTopologyGraph(
         name,
         column: 2,
         details: `load balancer ${status.address}`,
+        addresses: [status.address],
         parents: [`router/${spec.router}`],
       }),
     ),
-    ...vms.virtualMachines.map(
-      ({ meta: { name }, status: { interfaces } }): ResourceBox => ({
+    ...vms.virtualMachines.map(({ meta: { name }, status: { interfaces } }): ResourceBox => {
+      const own = interfaces.flatMap(({ ipAddresses }) => ipAddresses)
+      const addresses = [floatingIps.get(name) || [], own].flat()
+      return {
         id: `vm/${name}`,
         name,
         column: 3,
-        details: [floatingIps.get(name), ...interfaces.flatMap(({ ipAddresses }) => ipAddresses)]
-          .filter(Boolean)
-          .join(', '),
+        details: addresses.join(', '),
+        addresses,
         parents: [...new Set(interfaces.map(({ network }) => `network/${network}`))],
-      }),
-    ),
+      }
+    }),
   ]
 
   return { boxes, isTruncated: vms.nextPageToken !== '' }

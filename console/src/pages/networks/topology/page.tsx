@@ -1,7 +1,7 @@
 /** The topology page. The tenant and the trace are kept in the URL. */
 
 import type { TraceStep, TrafficProtocol } from '@keelson/shared/model'
-import { listTenants, type TracePacketsResponse, tracePackets } from '@keelson/shared/web'
+import { listTenants, tracePackets } from '@keelson/shared/web'
 import type { JSX } from 'preact'
 import { hasPorts, PROTOCOL_FIELD } from '../../../actions/index.ts'
 import { cli } from '../../../commands/index.ts'
@@ -26,8 +26,9 @@ import {
   validateFields,
 } from '../../../forms/index.ts'
 import { type HashRoute, setQuery } from '../../../route.ts'
-import { TopologyDiagram, type TraceMarks } from './diagram.tsx'
+import { TopologyDiagram } from './diagram.tsx'
 import { MAX_VMS, useTopologyGraph } from './graph.ts'
+import { marksOf } from './marks.ts'
 
 const useTenantOptions: UseOptions = () =>
   useQuery(listTenants, FULL_PAGE, { on: ['tenant'] }).value?.tenants.map(({ meta }) =>
@@ -92,7 +93,7 @@ export function Topology({ query }: HashRoute): JSX.Element {
         </span>
       </header>
       <div class="grid grow topology-page">
-        <div>
+        <div class="network-canvas">
           {!graph && <p class="wait">…</p>}
           {graph?.boxes.length === 0 && (
             <p class="dim">
@@ -102,7 +103,9 @@ export function Topology({ query }: HashRoute): JSX.Element {
           {graph && graph.boxes.length > 0 && (
             <TopologyDiagram
               boxes={graph.boxes}
-              marks={marksOf(trace.value, `vm/${from}`, `vm/${to}`)}
+              marks={
+                request && trace.value ? marksOf(graph.boxes, trace.value, request) : new Map()
+              }
             />
           )}
         </div>
@@ -119,18 +122,6 @@ export function Topology({ query }: HashRoute): JSX.Element {
       </div>
     </div>
   )
-}
-
-function marksOf(trace: TracePacketsResponse | undefined, from: string, to: string): TraceMarks {
-  if (!trace) return new Map()
-
-  const steps = [
-    { subject: from, passes: true },
-    ...trace.steps,
-    { subject: to, passes: trace.arrives },
-  ]
-
-  return new Map(steps.map(({ passes, subject }) => [subject, passes ? 'passes' : 'blocked']))
 }
 
 function Steps({
