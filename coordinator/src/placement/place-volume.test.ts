@@ -108,7 +108,7 @@ function demandOf({
 }
 
 function place(state: StateView, asked: Asked = {}): VolumePlacement {
-  const subject = { name: asked.seed === undefined ? 'data' : `data-${asked.seed}`, uid: 'uid' }
+  const subject = { name: 'data', uid: `uid ${asked.seed ?? 1}` }
   return placeVolume(state, subject, demandOf(asked), { explain: true, full: true })
 }
 
@@ -271,7 +271,7 @@ describe('a volume in any small cluster', () => {
   })
 
   it('gets a placement report whose score totals and rejection counts match its per-pool entries', async () => {
-    await check(({ places, report }, _options, state, { seed }) => {
+    await check(({ places, report }, _options, state) => {
       const count = state.nodeIndex.candidates().length
       const rejected = report.nodes.filter(({ rejectedBy }) => rejectedBy !== '')
       expect(report.nodes.length).toBe(count)
@@ -289,7 +289,7 @@ describe('a volume in any small cluster', () => {
 
       const grouped = report.groups!.reduce((sum, group) => sum + group.count, 0)
       expect(grouped).toBe(rejected.length)
-      expect([report.subject, report.resourceVersion]).toEqual([`volume/data-${seed}`, 7])
+      expect([report.subject, report.resourceVersion]).toEqual(['volume/data', 7])
     })
   })
 })
@@ -304,7 +304,7 @@ describe('the choice between eligible pools', () => {
     expect(where(place(state).places)).toEqual(['large/p1'])
   })
 
-  it('uses the name to break ties between equally good pools', () => {
+  it('uses the seed to break ties between equally good pools', () => {
     const state = stateOf(nodes('a1 b1 c1'))
     const counts = new Map<string, number>()
     for (let seed = 0; seed < 300; seed++) {

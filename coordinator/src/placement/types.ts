@@ -47,9 +47,9 @@ export interface VmPlacement {
 
 /** The VM or volume being placed. */
 export interface PlacementSubject {
-  /** Name of the volume or VM. It seeds the choice between equal candidates. */
+  /** Name of the volume or VM. A VM's seeds the choice between equal candidates. */
   readonly name: string
-  /** The UUID, or any other unique string. */
+  /** The UUID, or any other unique string. A volume's seeds that choice. */
   readonly uid: string
   /** Labels that the affinity rules of other resources may select. Default: none. */
   readonly labels?: Readonly<Record<string, string>>

@@ -33,7 +33,7 @@ import {
   type CompiledVm,
   type CompiledVolume,
   type CompileOptions,
-  seedFromName,
+  seedFrom,
   weighPreferences,
 } from './compiled.ts'
 import { ruleContradictions } from './contradictions.ts'
@@ -148,7 +148,8 @@ export function compileVm(
   )
 
   // Breaks ties between nodes of equal cost: it is the node row at which the search starts to scan.
-  const seed = seedFromName(name) % Math.max(1, fleet.nodeCount)
+  // A dry run has no UID yet, but it knows the name, and so makes the same choice.
+  const seed = seedFrom(name) % Math.max(1, fleet.nodeCount)
   const amountsWithBandwidth =
     bandwidth.length === 0
       ? amounts

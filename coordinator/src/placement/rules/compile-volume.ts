@@ -24,7 +24,7 @@ import {
   buildRuleMask,
   type CompiledVolume,
   type CompileOptions,
-  seedFromName,
+  seedFrom,
   weighPreferences,
 } from './compiled.ts'
 import { ruleContradictions } from './contradictions.ts'
@@ -56,7 +56,7 @@ export function compileVolume(
   options: CompileOptions = {},
 ): CompiledVolume {
   const { replicated: joinsExistingReplicas = false } = options
-  const { name } = subject
+  const { name, uid } = subject
   const { nodeCount, poolCount, poolNode } = view.fleet
 
   const ruleSet = volumeRules(view, subject, demand, options)
@@ -106,7 +106,7 @@ export function compileVolume(
     guaranteed: guaranteeRules(policy, replicas),
     preferences,
     replicas,
-    seed: seedFromName(name) % Math.max(1, nodeCount),
+    seed: seedFrom(uid) % Math.max(1, nodeCount),
     request: {
       name,
       sizeBytes,

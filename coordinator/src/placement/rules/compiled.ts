@@ -124,11 +124,11 @@ export function buildRuleMask(
   return mask
 }
 
-/** A 32-bit seed for breaking ties. A dry run knows the name too, so it makes the same choice. */
-export function seedFromName(name: string): number {
+/** Hashes a unique text to a 32-bit seed for breaking ties. */
+export function seedFrom(text: string): number {
   // FNV-1a, followed by a mixing step that spreads similar inputs over all bits.
   let hash = 0x811c9dc5
-  for (let i = 0; i < name.length; i++) hash = Math.imul(hash ^ name.charCodeAt(i), 0x01000193)
+  for (let i = 0; i < text.length; i++) hash = Math.imul(hash ^ text.charCodeAt(i), 0x01000193)
   hash = Math.imul(hash ^ (hash >>> 15), 0x85ebca6b)
   return (hash ^ (hash >>> 13)) >>> 0
 }
