@@ -318,9 +318,9 @@ it.each(RESOURCES.filter(([noun]) => noun !== 'backup'))(
   },
 )
 
-it.each(IN_A_STATE)(
+it.for(IN_A_STATE)(
   '%s on %s copies a command with the same result, and needs the UID that it showed',
-  async (title, page, input, ...commands) => {
+  async ([title, page, input, ...commands]) => {
     for (const command of commands) await cluster.ok(command)
     await user.visit('overview')
     await user.visit(page)

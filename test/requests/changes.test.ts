@@ -91,18 +91,26 @@ it.each([
   ['CreateSnapshot', { volume: 'data' }],
   ['CreateBackup', { virtualMachine: 'web' }],
   ['CreateBackup', { volume: 'data' }],
-  ['CreateImage', { spec: { volume: 'data' } }],
 ])('%s of %j is refused if another resource has the name of its source', async (method, source) => {
-  const { meta } = JSON.stringify(source).includes('volume')
-    ? cluster.state.volumes.get('shop/data')!
-    : web()
-
+  const { meta } = 'volume' in source ? cluster.state.volumes.get('shop/data')! : web()
   const request = { name: 'guarded', ...source, dryRun: true }
   await cluster.submit(method, { ...request, expectedSourceUid: meta.uid }, 'shop')
 
   await expect(
     cluster.submit(method, { ...request, expectedSourceUid: 'another' }, 'shop'),
   ).rejects.toMatchObject({ reason: 'uid-mismatch' })
+})
+
+it('CreateImage is refused if another volume has the name of its source', async () => {
+  const request = { name: 'guarded', spec: { volume: 'data' }, dryRun: true }
+  const create = (expectedSourceUid: string) =>
+    cluster.submit('CreateImage', { ...request, expectedSourceUid }, 'shop')
+
+  await expect(create('another')).rejects.toMatchObject({ reason: 'uid-mismatch' })
+
+  // It gets as far as the nodes, which are simulated.
+  const { uid } = cluster.state.volumes.get('shop/data')!.meta
+  await expect(create(uid)).rejects.toThrow('cannot be read')
 })
 
 describe('an update mask', () => {

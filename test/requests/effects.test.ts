@@ -85,11 +85,14 @@ it('a router names the routes and addresses that it gains and loses', async () =
   expect(await effectsOf('UpdateRouter', edge({ network: 'second' }))).toEqual([
     'network/front PrefixUnrouted',
     'floating-ip/www FloatingIpNotReady',
+    'router/edge GatewayDown',
     expect.stringContaining(`no longer needs the route to ${ADDRESS}/32`),
     expect.stringContaining(`no longer needs the route to ${PREFIX}`),
   ])
   expect(await exposed()).toEqual([])
-  expect(await reasons()).toEqual(expect.arrayContaining(['PrefixUnrouted', 'FloatingIpNotReady']))
+  expect(await reasons()).toEqual(
+    expect.arrayContaining(['PrefixUnrouted', 'FloatingIpNotReady', 'GatewayDown']),
+  )
 })
 
 it.each([
@@ -204,4 +207,25 @@ it('a suspension names the VMs that it stops', async () => {
   expect(await effectsOf('SuspendTenant', { name: 'shop', stopVms: true })).toEqual([
     expect.stringMatching(/^vm\/\S*till VM "\S*till" stops$/),
   ])
+})
+
+it("names a quota that is nearly used, without an ancestor's amounts", async () => {
+  const volume = (name: string, tenant: string) => ({ name, tenant, spec: { sizeBytes: 2 ** 20 } })
+  await cluster.call('CreateTenant', { name: 'shop', spec: { quota: { volumes: 2 } } })
+  await cluster.call('CreateTenant', { name: 'shop-web', spec: { parent: 'shop', quota: {} } })
+  expect(await effectsOf('CreateVolume', volume('one', 'shop'))).toEqual([])
+
+  const dryRun = (tenant: string) =>
+    cluster.submit('CreateVolume', { ...volume('two', tenant), dryRun: true }, tenant)
+
+  const message = 'Tenant shop has used up its quota after this'
+  expect(await dryRun('shop-web')).toMatchObject({ effects: { items: [{ message }] } })
+  expect(await dryRun('shop')).toMatchObject({
+    effects: { items: [{ message: `${message}: volumes: 2 of 2` }] },
+  })
+
+  expect(await effectsOf('CreateVolume', volume('two', 'shop'))).toEqual([
+    'tenant/shop QuotaNearlyUsed',
+  ])
+  expect(await reasons()).toContain('QuotaNearlyUsed')
 })

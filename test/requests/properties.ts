@@ -6,6 +6,7 @@ import {
   localName,
   type ObjectMeta,
   SPEC_REFERENCES,
+  type VirtualMachine,
 } from '@keelson/shared/model'
 import { backendVms } from '../../coordinator/src/kinds/index.ts'
 import { isImageCopy } from '../../coordinator/src/kinds/storage/image-copy/index.ts'
@@ -178,12 +179,21 @@ export function danglingReferences(state: StateView, findings: readonly Finding[
         .flatMap(([path, target]) =>
           valuesAt(spec, path.split('.'))
             .filter(
-              (name) => name !== NODE_BRIDGE && !state.table(RESOURCES[target]!.kind).has(name),
+              (name) =>
+                name !== NODE_BRIDGE &&
+                !namesLink(record, name) &&
+                !state.table(RESOURCES[target]!.kind).has(name),
             )
             .map((name) => `${message} ${id}: ${path} names the missing ${name}`),
         )
     }),
   )
+}
+
+/** An interface without a port is on a link of the nodes, which a VM needs only to start. */
+function namesLink(record: unknown, name: string): boolean {
+  const { interfaces, node } = (record as Partial<VirtualMachine>).status ?? {}
+  return node === '' && !!interfaces?.some((one) => one.network === name && !one.portKey)
 }
 
 /** The texts at a path of the API. The model keeps a disk's oneof in the field `source`. */

@@ -15,13 +15,23 @@ interface Consequences {
 /** These ask for the stop of the VM that they name. */
 const STOPPING = ['DeleteVirtualMachine', 'PowerVirtualMachine', 'UpdateVirtualMachine']
 
-/** Findings that the request which causes them does not name. */
-const UNNAMED_FINDINGS = ['AllowedClassMissing', 'QuotaNearlyUsed', 'RecordInvalid']
+/** These operations stop their VM once its new disk is written. */
+const STOPPING_LATER = ['VirtualMachineReinstall', 'VirtualMachineRescue']
 
 /** The running guests with their devices, by UID, and the reasons of the findings. */
 export async function observe(cluster: TestCluster) {
+  const { state } = cluster
+  const operations = [...state.table('operation').values()].filter(
+    ({ phase }) => phase === 'Running',
+  )
+
   return {
     guests: guestsOf(cluster),
+    // Earlier requests began these, and they reach their next step at any time.
+    awaitingStop: operations
+      .filter(({ kind }) => STOPPING_LATER.includes(kind))
+      .map(({ subject }) => subject),
+    hasScheduledRun: [...state.table('schedule').values()].some(({ status }) => status.currentRun),
     reasons: (await cluster.findings()).map(({ reason }) => reason),
   }
 }
@@ -41,7 +51,8 @@ function guestsOf({ agents, state }: TestCluster) {
             ...interfaces.map(({ name }) => `interface ${name}`),
           ]
 
-          return [uid, { name: localName(names.get(uid) ?? ''), devices }] as const
+          const id = names.get(uid) ?? ''
+          return [uid, { id, name: localName(id), devices }] as const
         }),
     ),
   )
@@ -82,12 +93,13 @@ export function unannounced(
   }
 
   const guests = guestsOf(cluster)
-  for (const [uid, { devices, name }] of run.observed.guests) {
+  for (const [uid, { devices, id, name }] of run.observed.guests) {
     const said = items.filter(({ subject }) => localName(subject.slice('vm/'.length)) === name)
     const says = (text: string) => said.some(({ message }) => message.includes(text))
     const after = guests.get(uid)
 
-    if (!after && !STOPPING.includes(method) && !says(' stops') && !says(' restarts')) {
+    const isAsked = STOPPING.includes(method) || run.observed.awaitingStop.includes(`vm/${id}`)
+    if (!after && !isAsked && !says(' stops') && !says(' restarts')) {
       problems.push(`${name} has stopped`)
     }
 
@@ -98,8 +110,8 @@ export function unannounced(
   }
 
   const named = new Set([
-    ...UNNAMED_FINDINGS,
     ...run.observed.reasons,
+    ...(run.observed.hasScheduledRun ? ['ScheduleFailed'] : []),
     ...items.map(({ finding }) => finding),
   ])
 

@@ -1625,11 +1625,13 @@ export interface WatchStorageClassesResponse {
 }
 
 export interface DeleteStorageClassResponse {
+  readonly effects?: model.Effects
 }
 
 export interface CreateVolumeResponse {
   readonly volume?: model.Volume
   readonly placementReport?: model.PlacementReport
+  readonly effects?: model.Effects
 }
 
 export interface BatchCreateVolumesResponse {
@@ -1662,6 +1664,7 @@ export interface WatchVolumesResponse {
 export interface ResizeVolumeResponse {
   readonly volume?: model.Volume
   readonly operation: string
+  readonly effects?: model.Effects
 }
 
 export interface MoveReplicaResponse {
@@ -1677,6 +1680,7 @@ export interface MigrateVolumeResponse {
   readonly summary: string
   readonly warnings: readonly string[]
   readonly deletions?: model.Deletions
+  readonly effects?: model.Effects
 }
 
 export interface DeleteVolumeResponse {
@@ -1696,6 +1700,7 @@ export interface AddReplicaResponse {
   readonly volume?: model.Volume
   readonly operation: string
   readonly placementReport?: model.PlacementReport
+  readonly effects?: model.Effects
 }
 
 export interface RemoveReplicaResponse {
@@ -1714,6 +1719,7 @@ export interface ResolveSplitBrainResponse {
 export interface CloneVolumeResponse {
   readonly operation: string
   readonly warning?: string
+  readonly effects?: model.Effects
 }
 
 export interface ListForeignVolumesResponse {
@@ -1725,6 +1731,7 @@ export interface AdoptVolumeResponse {
   readonly volume?: model.Volume
   readonly operation: string
   readonly copy?: model.ForeignCopy
+  readonly effects?: model.Effects
 }
 
 export interface DeleteForeignVolumeResponse {
@@ -1744,6 +1751,7 @@ export interface ProtectVolumeResponse {
 export interface CreateSnapshotResponse {
   readonly snapshot?: model.Snapshot
   readonly operation: string
+  readonly effects?: model.Effects
 }
 
 export interface ListSnapshotsResponse {
@@ -1767,6 +1775,7 @@ export interface RestoreSnapshotResponse {
   readonly volume?: model.Volume
   readonly operation: string
   readonly warning?: string
+  readonly effects?: model.Effects
 }
 
 export interface DeleteSnapshotResponse {
@@ -1776,6 +1785,7 @@ export interface DeleteSnapshotResponse {
 export interface CreateSnapshotGroupResponse {
   readonly snapshots: readonly model.Snapshot[]
   readonly operation: string
+  readonly effects?: model.Effects
 }
 
 export interface RollbackSnapshotResponse {
@@ -1835,6 +1845,7 @@ export interface CreateVirtualMachineResponse {
   readonly placementReport?: model.PlacementReport
   readonly migrationWarning?: string
   readonly loginWarning?: string
+  readonly effects?: model.Effects
 }
 
 export interface BatchCreateVirtualMachinesResponse {
@@ -1876,6 +1887,7 @@ export interface UpdateVirtualMachineResponse {
 
 export interface PowerVirtualMachineResponse {
   readonly virtualMachine?: model.VirtualMachine
+  readonly effects?: model.Effects
 }
 
 export interface MoveVirtualMachineResponse {
@@ -1906,6 +1918,7 @@ export interface CloneVirtualMachineResponse {
   readonly virtualMachine?: model.VirtualMachine
   readonly operation: string
   readonly notes: readonly string[]
+  readonly effects?: model.Effects
 }
 
 export interface ImportVirtualMachineResponse {
@@ -1914,6 +1927,7 @@ export interface ImportVirtualMachineResponse {
   readonly operation: string
   readonly session: string
   readonly disks: readonly model.ImportProgress[]
+  readonly effects?: model.Effects
 }
 
 export interface WriteImportChunkResponse {
@@ -1991,6 +2005,7 @@ export interface ReportKubeVirtResponse {
 export interface CreateBackupResponse {
   readonly backup?: model.Backup
   readonly operation: string
+  readonly effects?: model.Effects
 }
 
 export interface ListBackupsResponse {
@@ -2016,6 +2031,7 @@ export interface RestoreBackupResponse {
   readonly operation: string
   readonly notes: readonly string[]
   readonly app?: string
+  readonly effects?: model.Effects
 }
 
 export interface VerifyBackupResponse {
@@ -2040,6 +2056,7 @@ export interface DownloadBackupFileResponse {
 
 export interface AssignBackupResponse {
   readonly backup?: model.Backup
+  readonly effects?: model.Effects
 }
 
 export interface DeleteBackupResponse {
@@ -2115,6 +2132,7 @@ export interface DeleteBridgeResponse {
 
 export interface CreateScheduleResponse {
   readonly schedule?: model.Schedule
+  readonly effects?: model.Effects
 }
 
 export interface UpdateScheduleResponse {
@@ -2400,6 +2418,7 @@ export interface DeleteHardwareProfileResponse {
 
 export interface CreateImageResponse {
   readonly image?: model.Image
+  readonly effects?: model.Effects
 }
 
 export interface UpdateImageResponse {
@@ -2498,6 +2517,7 @@ export interface DeleteLoadBalancerResponse {
 
 export interface CreateNetworkResponse {
   readonly network?: model.Network
+  readonly effects?: model.Effects
 }
 
 export interface ListNetworksResponse {
@@ -2776,6 +2796,7 @@ export interface UpdateSettingsResponse {
 
 export interface CreateSshKeyResponse {
   readonly sshKey?: model.SshKey
+  readonly effects?: model.Effects
 }
 
 export interface UpdateSshKeyResponse {
@@ -2805,6 +2826,7 @@ export interface DeleteSshKeyResponse {
 
 export interface CreateTenantResponse {
   readonly tenant?: model.Tenant
+  readonly effects?: model.Effects
 }
 
 export interface ListTenantsResponse {
@@ -2826,6 +2848,7 @@ export interface WatchTenantsResponse {
 
 export interface UpdateTenantResponse {
   readonly tenant?: model.Tenant
+  readonly effects?: model.Effects
 }
 
 export interface DeleteTenantResponse {
@@ -2856,6 +2879,7 @@ export interface ListTenantUsageResponse {
 export interface CreateVmSnapshotResponse {
   readonly vmSnapshot?: model.VmSnapshot
   readonly operation: string
+  readonly effects?: model.Effects
 }
 
 export interface ListVmSnapshotsResponse {
@@ -3969,11 +3993,23 @@ const WatchStorageClassesResponseShape: Shape = {
 }
 
 const DeleteStorageClassResponseShape: Shape = {
+  effects: { maybe: () => EffectsShape },
+}
+
+const EffectsShape: Shape = {
+  items: [() => EffectShape],
+}
+
+const EffectShape: Shape = {
+  subject: '',
+  message: '',
+  finding: '',
 }
 
 const CreateVolumeResponseShape: Shape = {
   volume: { maybe: () => VolumeShape },
   placementReport: { maybe: () => PlacementReportShape },
+  effects: { maybe: () => EffectsShape },
 }
 
 const VolumeShape: Shape = {
@@ -4200,6 +4236,7 @@ const WatchVolumesResponseShape: Shape = {
 const ResizeVolumeResponseShape: Shape = {
   volume: { maybe: () => VolumeShape },
   operation: '',
+  effects: { maybe: () => EffectsShape },
 }
 
 const MoveReplicaResponseShape: Shape = {
@@ -4215,6 +4252,7 @@ const MigrateVolumeResponseShape: Shape = {
   summary: '',
   warnings: [''],
   deletions: { maybe: () => DeletionsShape },
+  effects: { maybe: () => EffectsShape },
 }
 
 const DeleteVolumeResponseShape: Shape = {
@@ -4234,6 +4272,7 @@ const AddReplicaResponseShape: Shape = {
   volume: { maybe: () => VolumeShape },
   operation: '',
   placementReport: { maybe: () => PlacementReportShape },
+  effects: { maybe: () => EffectsShape },
 }
 
 const RemoveReplicaResponseShape: Shape = {
@@ -4252,6 +4291,7 @@ const ResolveSplitBrainResponseShape: Shape = {
 const CloneVolumeResponseShape: Shape = {
   operation: '',
   warning: { maybe: '' },
+  effects: { maybe: () => EffectsShape },
 }
 
 const ListForeignVolumesResponseShape: Shape = {
@@ -4283,6 +4323,7 @@ const AdoptVolumeResponseShape: Shape = {
   volume: { maybe: () => VolumeShape },
   operation: '',
   copy: { maybe: () => ForeignCopyShape },
+  effects: { maybe: () => EffectsShape },
 }
 
 const DeleteForeignVolumeResponseShape: Shape = {
@@ -4302,6 +4343,7 @@ const ProtectVolumeResponseShape: Shape = {
 const CreateSnapshotResponseShape: Shape = {
   snapshot: { maybe: () => SnapshotShape },
   operation: '',
+  effects: { maybe: () => EffectsShape },
 }
 
 const SnapshotShape: Shape = {
@@ -4366,6 +4408,7 @@ const RestoreSnapshotResponseShape: Shape = {
   volume: { maybe: () => VolumeShape },
   operation: '',
   warning: { maybe: '' },
+  effects: { maybe: () => EffectsShape },
 }
 
 const DeleteSnapshotResponseShape: Shape = {
@@ -4375,6 +4418,7 @@ const DeleteSnapshotResponseShape: Shape = {
 const CreateSnapshotGroupResponseShape: Shape = {
   snapshots: [() => SnapshotShape],
   operation: '',
+  effects: { maybe: () => EffectsShape },
 }
 
 const RollbackSnapshotResponseShape: Shape = {
@@ -4491,6 +4535,7 @@ const CreateVirtualMachineResponseShape: Shape = {
   placementReport: { maybe: () => PlacementReportShape },
   migrationWarning: { maybe: '' },
   loginWarning: { maybe: '' },
+  effects: { maybe: () => EffectsShape },
 }
 
 const VirtualMachineShape: Shape = {
@@ -4720,18 +4765,9 @@ const UpdateVirtualMachineResponseShape: Shape = {
   effects: { maybe: () => EffectsShape },
 }
 
-const EffectsShape: Shape = {
-  items: [() => EffectShape],
-}
-
-const EffectShape: Shape = {
-  subject: '',
-  message: '',
-  finding: '',
-}
-
 const PowerVirtualMachineResponseShape: Shape = {
   virtualMachine: { maybe: () => VirtualMachineShape },
+  effects: { maybe: () => EffectsShape },
 }
 
 const MoveVirtualMachineResponseShape: Shape = {
@@ -4762,6 +4798,7 @@ const CloneVirtualMachineResponseShape: Shape = {
   virtualMachine: { maybe: () => VirtualMachineShape },
   operation: '',
   notes: [''],
+  effects: { maybe: () => EffectsShape },
 }
 
 const ImportVirtualMachineResponseShape: Shape = {
@@ -4770,6 +4807,7 @@ const ImportVirtualMachineResponseShape: Shape = {
   operation: '',
   session: '',
   disks: [() => ImportProgressShape],
+  effects: { maybe: () => EffectsShape },
 }
 
 const ImportProgressShape: Shape = {
@@ -4881,6 +4919,7 @@ const ReportKubeVirtResponseShape: Shape = {
 const CreateBackupResponseShape: Shape = {
   backup: { maybe: () => BackupShape },
   operation: '',
+  effects: { maybe: () => EffectsShape },
 }
 
 const BackupShape: Shape = {
@@ -4945,6 +4984,7 @@ const RestoreBackupResponseShape: Shape = {
   operation: '',
   notes: [''],
   app: { maybe: '' },
+  effects: { maybe: () => EffectsShape },
 }
 
 const VerifyBackupResponseShape: Shape = {
@@ -4988,6 +5028,7 @@ const DownloadBackupFileResponseShape: Shape = {
 
 const AssignBackupResponseShape: Shape = {
   backup: { maybe: () => BackupShape },
+  effects: { maybe: () => EffectsShape },
 }
 
 const DeleteBackupResponseShape: Shape = {
@@ -5118,6 +5159,7 @@ const DeleteBridgeResponseShape: Shape = {
 
 const CreateScheduleResponseShape: Shape = {
   schedule: { maybe: () => ScheduleShape },
+  effects: { maybe: () => EffectsShape },
 }
 
 const ScheduleShape: Shape = {
@@ -5686,6 +5728,7 @@ const DeleteHardwareProfileResponseShape: Shape = {
 
 const CreateImageResponseShape: Shape = {
   image: { maybe: () => ImageShape },
+  effects: { maybe: () => EffectsShape },
 }
 
 const ImageShape: Shape = {
@@ -5876,6 +5919,7 @@ const DeleteLoadBalancerResponseShape: Shape = {
 
 const CreateNetworkResponseShape: Shape = {
   network: { maybe: () => NetworkShape },
+  effects: { maybe: () => EffectsShape },
 }
 
 const NetworkShape: Shape = {
@@ -6545,6 +6589,7 @@ const UpdateSettingsResponseShape: Shape = {
 
 const CreateSshKeyResponseShape: Shape = {
   sshKey: { maybe: () => SshKeyShape },
+  effects: { maybe: () => EffectsShape },
 }
 
 const SshKeyShape: Shape = {
@@ -6588,6 +6633,7 @@ const DeleteSshKeyResponseShape: Shape = {
 
 const CreateTenantResponseShape: Shape = {
   tenant: { maybe: () => TenantShape },
+  effects: { maybe: () => EffectsShape },
 }
 
 const TenantShape: Shape = {
@@ -6674,6 +6720,7 @@ const WatchTenantsResponseShape: Shape = {
 
 const UpdateTenantResponseShape: Shape = {
   tenant: { maybe: () => TenantShape },
+  effects: { maybe: () => EffectsShape },
 }
 
 const DeleteTenantResponseShape: Shape = {
@@ -6727,6 +6774,7 @@ const TenantUsageShape: Shape = {
 const CreateVmSnapshotResponseShape: Shape = {
   vmSnapshot: { maybe: () => VmSnapshotShape },
   operation: '',
+  effects: { maybe: () => EffectsShape },
 }
 
 const VmSnapshotShape: Shape = {

@@ -5,12 +5,13 @@ import { KeelsonError } from '@keelson/shared/errors'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
 import {
   createPoolCommand,
+  enforcePreconditions,
   findPool,
   pools,
   requireRevealable,
   requireUnlockable,
 } from '../../kinds/index.ts'
-import { authorizeMutation } from '../mutation.ts'
+import { authorizeMutation, type ConditionalContext } from '../mutation.ts'
 import { untilPeersHeard } from '../nodes/unheard-peers.ts'
 import { presentCommitted, presentRecord, resourceHandlers } from '../resource.ts'
 import type { CurrentTerm } from '../term.ts'
@@ -56,6 +57,8 @@ export function poolHandlers(
 
     async revealRecoveryKey({ dryRun, name, node: asked }, context) {
       const { submit, term } = authorizeMutation(current, context)
+      enforcePreconditions(term.pipeline.state, context as ConditionalContext)
+
       const pool = findPool(term.pipeline.state, name, asked)
       const { node } = pool.spec
       const { uid } = pool.meta

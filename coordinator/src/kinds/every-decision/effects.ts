@@ -9,8 +9,11 @@ import type { Decision } from '../common/command.ts'
 import type { ConvergenceCheck, Divergence } from '../common/convergence.ts'
 import { floatingIpCheck } from '../networks/floating-ip/convergence.ts'
 import { networkCheck } from '../networks/network/convergence.ts'
+import { fullRanges } from '../networks/network/present.ts'
 import { reservedIpsBehind } from '../networks/network/reserved-ips.ts'
 import { upstreamRoutes } from '../networks/network/upstream-routes.ts'
+import { gatewayCheck } from '../networks/router/convergence.ts'
+import { affectedTenants, effectsOnTenants } from './tenant-effects.ts'
 import { affectedVms, effectsOnVm } from './vm-effects.ts'
 
 /** The state before a request, and after it. */
@@ -24,7 +27,9 @@ export function withEffects(state: StateView, decision: Decision): Decision {
   const { outcome, writes } = decision
   const relevant = writes.filter((write) => mayAffectOthers(state, write))
   const vms = affectedVms(state, writes)
-  if (relevant.length + vms.length === 0) return decision
+  const tenants = affectedTenants(state, writes)
+  const networks = [...new Set(writes.flatMap((write) => networksOf(state, write)))].filter(Boolean)
+  if (relevant.length + vms.length + tenants.length + networks.length === 0) return decision
 
   const after = createTrialState(state)
   after.apply(writes, state.revision + 1)
@@ -35,8 +40,11 @@ export function withEffects(state: StateView, decision: Decision): Decision {
     ...vms.flatMap((vm) => effectsOnVm(state, after, vm)),
     ...(outcome.effects?.items ?? []),
     ...networkFindings(change, routers, relevant),
+    ...networks.flatMap((network) => shortage(change, network)),
+    ...gatewayFindings(change, networks),
     ...scheduleFindings(change, relevant),
     ...routers.flatMap((router) => routeChanges(change, router)),
+    ...(tenants.length > 0 ? effectsOnTenants(state, after, tenants, writes) : []),
   ]
   if (items.length === 0) return decision
 
@@ -78,6 +86,53 @@ function routersOf(state: StateView, { id, kind }: Write): readonly string[] {
     default:
       return []
   }
+}
+
+/** The networks in which a written record has an address. */
+function networksOf(state: StateView, { id, kind, value }: Write): readonly string[] {
+  if (!value) return []
+
+  switch (kind) {
+    case 'virtualMachine':
+      return value.status.interfaces.map(({ network }) => network)
+    case 'network':
+      return [id, value.spec.ipv6From ?? '']
+    case 'router':
+      return [value.spec.exit?.network ?? '', ...value.spec.networks]
+    case 'floatingIp':
+      return [value.spec.network]
+    case 'loadBalancer':
+      return [
+        value.spec.network ||
+          (state.table('router').get(value.spec.router)?.spec.exit?.network ?? ''),
+      ]
+    default:
+      return []
+  }
+}
+
+/** The message has no counts, because tenants share networks. */
+function shortage(change: Change, name: string): readonly Effect[] {
+  const [before = [], after = []] = change.map((state) => {
+    const network = state.table('network').get(name)
+    return network ? fullRanges(state, network).map(({ cidr }) => cidr) : []
+  })
+
+  return after
+    .filter((cidr) => !before.includes(cidr))
+    .map((cidr) => ({
+      subject: `network/${name}`,
+      message: `Network ${name} is running out of addresses in ${cidr} after this`,
+      finding: 'NetworkFull',
+    }))
+}
+
+function gatewayFindings(change: Change, networks: readonly string[]): readonly Effect[] {
+  const routers = inEither(change, (state) => networks.map((one) => state.plugged.of(one).router))
+
+  return routers.flatMap((id) =>
+    newFindings(change, 'router', id, gatewayCheck, (state) => state.table('router').get(id)),
+  )
 }
 
 function networkFindings(
@@ -123,7 +178,7 @@ function newFindings<T>(
   change: Change,
   noun: string,
   id: string,
-  check: ConvergenceCheck<T>,
+  check: Pick<ConvergenceCheck<T>, 'divergences'>,
   find: (state: StateView) => T | undefined,
 ): readonly Effect[] {
   const [before = [], after = []] = change.map((state): readonly Divergence[] => {

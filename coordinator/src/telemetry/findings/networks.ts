@@ -1,21 +1,17 @@
 /** Reports failed tunnels, unencrypted traffic, and networks out of addresses. */
 import { isLocalOnlyAddress } from '@keelson/shared/model'
 import {
+  fullRanges,
   isConfined,
   nodesAcceptingRevoked,
   rolloutWaits,
-  routedRangeUsage,
   SETTINGS,
-  subnetUsage,
   tenantEgress,
   transitEncryptionStatus,
 } from '../../kinds/index.ts'
 import { type StateView, tunnelAddressOf } from '../../state/index.ts'
 import type { FindingCase } from './cases.ts'
 import type { FindingGroup } from './finding-group.ts'
-
-/** Part of the addresses from which on a network should grow. */
-const NEARLY = 0.9
 
 /** Findings about WireGuard and address ranges. */
 export function networkFindings(state: StateView): readonly FindingGroup[] {
@@ -111,8 +107,7 @@ function openLan(state: StateView): readonly FindingCase[] {
 
 function fullNetworks(state: StateView): readonly FindingCase[] {
   return [...state.table('network').values()].flatMap((network) => {
-    const subnets = [...subnetUsage(state, network), ...routedRangeUsage(state, network)]
-    const full = subnets.filter((one) => one.usedAddresses >= one.totalAddresses * NEARLY)
+    const full = fullRanges(state, network)
     const words = full.map((one) => `${one.usedAddresses} of ${one.totalAddresses} in ${one.cidr}`)
     return words.length > 0
       ? [{ subject: `network/${network.meta.name}`, message: words.join(', ') }]

@@ -2,27 +2,19 @@
 
 import {
   describeImplicitTenant,
-  formatQuotaAmount,
+  describeUsage,
+  highUsages,
   implicitTenants,
-  quotaKeyLabel,
+  missingClasses,
+  verdictOnUsages,
 } from '../../kinds/index.ts'
-import { type StateView, totalOwnUsage } from '../../state/index.ts'
+import type { StateView } from '../../state/index.ts'
 import type { FindingGroup } from './finding-group.ts'
-
-/** Part of a quota from which on its tenant should ask for more. */
-const NEARLY = 0.9
-
-interface Usage {
-  readonly key: string
-  readonly used: number
-  readonly quota: number
-}
 
 export function tenantFindings(state: StateView): readonly FindingGroup[] {
   return [...quotaFindings(state), implicitTenantFinding(state), missingClassFinding(state)]
 }
 
-/** A class that is created under such a name would be open to the tenant at once. */
 function missingClassFinding(state: StateView): FindingGroup {
   return {
     reason: 'AllowedClassMissing',
@@ -31,10 +23,10 @@ function missingClassFinding(state: StateView): FindingGroup {
     many: '{} tenants are allowed storage classes that do not exist',
     command: 'keelson tenant show {}',
     commandOfMany: 'keelson tenant list',
-    cases: [...state.table('tenant').values()].flatMap(({ meta, spec }) => {
-      const missing = spec.allowedStorageClasses.filter((name) => !state.classes.has(name))
+    cases: [...state.table('tenant').values()].flatMap((tenant) => {
+      const missing = missingClasses(state, tenant)
       return missing.length > 0
-        ? { subject: `tenant/${meta.name}`, message: missing.join(', ') }
+        ? { subject: `tenant/${tenant.meta.name}`, message: missing.join(', ') }
         : []
     }),
   }
@@ -71,34 +63,11 @@ function quotaFindings(state: StateView): readonly FindingGroup[] {
     {
       reason: 'QuotaNearlyUsed',
       urgency: 'Soon',
-      one: `Tenant {} ${verdictOn(all)} its quota`,
-      many: `{} tenants are ${all.some(isExceeded) ? 'near or over' : 'near or at'} their quotas`,
+      one: `Tenant {} ${verdictOnUsages(all)} its quota`,
+      many: `{} tenants are ${all.some(({ quota, used }) => used > quota) ? 'near or over' : 'near or at'} their quotas`,
       command: 'keelson tenant show {}',
       commandOfMany: 'keelson tenant list',
       cases,
     },
   ]
-}
-
-function highUsages({ tenancy }: StateView, tenant: string): readonly Usage[] {
-  const standing = tenancy.standing(tenant)
-  const own = totalOwnUsage(standing)
-
-  return [...standing.quota].flatMap(([key, quota]) => {
-    const used = (own.get(key) ?? 0) + (standing.children.get(key) ?? 0)
-    return used > 0 && used >= quota * NEARLY ? { key, used, quota } : []
-  })
-}
-
-function isExceeded({ quota, used }: Usage): boolean {
-  return used > quota
-}
-
-function verdictOn(usages: readonly Usage[]): string {
-  if (usages.some(isExceeded)) return 'is over'
-  return usages.some(({ quota, used }) => used === quota) ? 'has used up' : 'has nearly used'
-}
-
-function describeUsage({ key, quota, used }: Usage): string {
-  return `${quotaKeyLabel(key)}: ${formatQuotaAmount(key, used)} of ${formatQuotaAmount(key, quota)}`
 }

@@ -61,7 +61,7 @@ export function presentNetwork(
 const counted = new WeakMap<NetworkAllocations, readonly [NetworkSpec, readonly SubnetUsage[]]>()
 
 /** How many addresses of each subnet are taken, counted once until one comes or goes. */
-export function subnetUsage(
+function subnetUsage(
   state: StateView,
   { meta, spec }: Pick<NetworkRecord, 'meta' | 'spec'>,
 ): readonly SubnetUsage[] {
@@ -85,4 +85,23 @@ function usageOf(
     totalAddresses: Math.min(Number(total), Number.MAX_SAFE_INTEGER),
     usedAddresses: [...taken].filter((one) => overlaps(whole, parseIpAddress(one)!)).length,
   }
+}
+
+/** Part of the addresses from which on a network should grow. */
+const NEARLY_FULL = 0.9
+
+/** The subnets and routed ranges that are running out of addresses. */
+export function fullRanges(state: StateView, network: NetworkRecord): readonly SubnetUsage[] {
+  const isFull = (used: number, total: number): boolean => used >= total * NEARLY_FULL
+
+  // Each request for an address asks this, and counting by subnet reads all addresses.
+  const { size } = state.plugged.of(network.meta.name).addresses
+  const mayBeFull = network.spec.subnets.some((subnet) =>
+    isFull(size, Number(countAddresses(assignableRanges(subnet)))),
+  )
+
+  return [
+    ...(mayBeFull ? subnetUsage(state, network) : []),
+    ...routedRangeUsage(state, network),
+  ].filter(({ totalAddresses, usedAddresses }) => isFull(usedAddresses, totalAddresses))
 }

@@ -29,6 +29,11 @@ export const routerCheck: ConvergenceCheck<RecordTypes['router']> = {
   ],
 }
 
+/** The part of that check which needs no reports of the nodes' setup. */
+export const gatewayCheck: Pick<typeof routerCheck, 'divergences'> = {
+  divergences: (router, state) => gateway(state, router),
+}
+
 function gateway(state: StateView, router: RecordTypes['router']): readonly Divergence[] {
   const { exit, networks } = router.spec
   const message = gatewayFailure(state, router)
@@ -38,6 +43,7 @@ function gateway(state: StateView, router: RecordTypes['router']): readonly Dive
   const causes = [`node/${node}`, `bridge/${node}/${bridgeName(state, exit.network, node)}`]
   const hasVms = networks.some((network) => state.plugged.of(network).nodes.length > 0)
 
-  if (hasVms) return [{ problem: GATEWAY_DOWN, message, causes }]
+  // Without a chosen node, none has the external network.
+  if (hasVms) return [{ problem: GATEWAY_DOWN, message, causes, isLasting: node === '' }]
   return [{ problem: ROUTER_NOT_READY, message, causes, delayMs: SETUP_DELAY_MS }]
 }

@@ -21,7 +21,7 @@ import {
   type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
 import { Timestamp } from "../../google/protobuf/timestamp.ts";
-import { ObjectMeta, WatchType, watchTypeFromJSON, watchTypeToJSON } from "./common.ts";
+import { Effects, ObjectMeta, WatchType, watchTypeFromJSON, watchTypeToJSON } from "./common.ts";
 import { VirtualMachine } from "./virtual_machine.ts";
 import { Volume } from "./volume.ts";
 
@@ -315,6 +315,8 @@ export interface CreateBackupResponse {
     | undefined;
   /** Operation to watch; empty if the backup has already ended. */
   operation: string;
+  /** What else the request changes; absent if nothing. */
+  effects?: Effects | undefined;
 }
 
 /** A backup to restore. The new object belongs to the backup's tenant. */
@@ -368,7 +370,11 @@ export interface RestoreBackupResponse {
    * The new app, such as "tenant-shop/Postgres/db"; absent for a volume or VM. It exists once the
    * operation has succeeded.
    */
-  app?: string | undefined;
+  app?:
+    | string
+    | undefined;
+  /** What else the request changes; absent if nothing. */
+  effects?: Effects | undefined;
 }
 
 /** Which backup to verify. */
@@ -400,7 +406,11 @@ export interface AssignBackupRequest {
 /** The assigned backup. */
 export interface AssignBackupResponse {
   /** The backup, under its new name. */
-  backup: Backup | undefined;
+  backup:
+    | Backup
+    | undefined;
+  /** What else the request changes; absent if nothing. */
+  effects?: Effects | undefined;
 }
 
 /** Filter and page of a listing. */
@@ -1646,7 +1656,7 @@ export const CreateBackupRequest_LabelsEntry: MessageFns<CreateBackupRequest_Lab
 };
 
 function createBaseCreateBackupResponse(): CreateBackupResponse {
-  return { backup: undefined, operation: "" };
+  return { backup: undefined, operation: "", effects: undefined };
 }
 
 export const CreateBackupResponse: MessageFns<CreateBackupResponse> = {
@@ -1656,6 +1666,9 @@ export const CreateBackupResponse: MessageFns<CreateBackupResponse> = {
     }
     if (message.operation !== "") {
       writer.uint32(18).string(message.operation);
+    }
+    if (message.effects !== undefined) {
+      Effects.encode(message.effects, writer.uint32(26).fork()).join();
     }
     return writer;
   },
@@ -1689,6 +1702,14 @@ export const CreateBackupResponse: MessageFns<CreateBackupResponse> = {
             message.operation = reader.string();
             continue;
           }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.effects = Effects.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1705,6 +1726,7 @@ export const CreateBackupResponse: MessageFns<CreateBackupResponse> = {
     return {
       backup: isSet(object.backup) ? Backup.fromJSON(object.backup) : undefined,
       operation: isSet(object.operation) ? globalThis.String(object.operation) : "",
+      effects: isSet(object.effects) ? Effects.fromJSON(object.effects) : undefined,
     };
   },
 
@@ -1715,6 +1737,9 @@ export const CreateBackupResponse: MessageFns<CreateBackupResponse> = {
     }
     if (message.operation !== "") {
       obj.operation = message.operation;
+    }
+    if (message.effects !== undefined) {
+      obj.effects = Effects.toJSON(message.effects);
     }
     return obj;
   },
@@ -1728,6 +1753,9 @@ export const CreateBackupResponse: MessageFns<CreateBackupResponse> = {
       ? Backup.fromPartial(object.backup)
       : undefined;
     message.operation = object.operation ?? "";
+    message.effects = (object.effects !== undefined && object.effects !== null)
+      ? Effects.fromPartial(object.effects)
+      : undefined;
     return message;
   },
 };
@@ -2109,7 +2137,7 @@ export const RestoreBackupRequest_LabelsEntry: MessageFns<RestoreBackupRequest_L
 };
 
 function createBaseRestoreBackupResponse(): RestoreBackupResponse {
-  return { volume: undefined, virtualMachine: undefined, operation: "", notes: [], app: undefined };
+  return { volume: undefined, virtualMachine: undefined, operation: "", notes: [], app: undefined, effects: undefined };
 }
 
 export const RestoreBackupResponse: MessageFns<RestoreBackupResponse> = {
@@ -2128,6 +2156,9 @@ export const RestoreBackupResponse: MessageFns<RestoreBackupResponse> = {
     }
     if (message.app !== undefined) {
       writer.uint32(42).string(message.app);
+    }
+    if (message.effects !== undefined) {
+      Effects.encode(message.effects, writer.uint32(50).fork()).join();
     }
     return writer;
   },
@@ -2185,6 +2216,14 @@ export const RestoreBackupResponse: MessageFns<RestoreBackupResponse> = {
             message.app = reader.string();
             continue;
           }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.effects = Effects.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2208,6 +2247,7 @@ export const RestoreBackupResponse: MessageFns<RestoreBackupResponse> = {
       operation: isSet(object.operation) ? globalThis.String(object.operation) : "",
       notes: globalThis.Array.isArray(object?.notes) ? object.notes.map((e: any) => globalThis.String(e)) : [],
       app: isSet(object.app) ? globalThis.String(object.app) : undefined,
+      effects: isSet(object.effects) ? Effects.fromJSON(object.effects) : undefined,
     };
   },
 
@@ -2228,6 +2268,9 @@ export const RestoreBackupResponse: MessageFns<RestoreBackupResponse> = {
     if (message.app !== undefined) {
       obj.app = message.app;
     }
+    if (message.effects !== undefined) {
+      obj.effects = Effects.toJSON(message.effects);
+    }
     return obj;
   },
 
@@ -2245,6 +2288,9 @@ export const RestoreBackupResponse: MessageFns<RestoreBackupResponse> = {
     message.operation = object.operation ?? "";
     message.notes = object.notes?.map((e) => e) || [];
     message.app = object.app ?? undefined;
+    message.effects = (object.effects !== undefined && object.effects !== null)
+      ? Effects.fromPartial(object.effects)
+      : undefined;
     return message;
   },
 };
@@ -2531,13 +2577,16 @@ export const AssignBackupRequest: MessageFns<AssignBackupRequest> = {
 };
 
 function createBaseAssignBackupResponse(): AssignBackupResponse {
-  return { backup: undefined };
+  return { backup: undefined, effects: undefined };
 }
 
 export const AssignBackupResponse: MessageFns<AssignBackupResponse> = {
   encode(message: AssignBackupResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.backup !== undefined) {
       Backup.encode(message.backup, writer.uint32(10).fork()).join();
+    }
+    if (message.effects !== undefined) {
+      Effects.encode(message.effects, writer.uint32(18).fork()).join();
     }
     return writer;
   },
@@ -2563,6 +2612,14 @@ export const AssignBackupResponse: MessageFns<AssignBackupResponse> = {
             message.backup = Backup.decode(reader, reader.uint32());
             continue;
           }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.effects = Effects.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2576,13 +2633,19 @@ export const AssignBackupResponse: MessageFns<AssignBackupResponse> = {
   },
 
   fromJSON(object: any): AssignBackupResponse {
-    return { backup: isSet(object.backup) ? Backup.fromJSON(object.backup) : undefined };
+    return {
+      backup: isSet(object.backup) ? Backup.fromJSON(object.backup) : undefined,
+      effects: isSet(object.effects) ? Effects.fromJSON(object.effects) : undefined,
+    };
   },
 
   toJSON(message: AssignBackupResponse): unknown {
     const obj: any = {};
     if (message.backup !== undefined) {
       obj.backup = Backup.toJSON(message.backup);
+    }
+    if (message.effects !== undefined) {
+      obj.effects = Effects.toJSON(message.effects);
     }
     return obj;
   },
@@ -2594,6 +2657,9 @@ export const AssignBackupResponse: MessageFns<AssignBackupResponse> = {
     const message = createBaseAssignBackupResponse();
     message.backup = (object.backup !== undefined && object.backup !== null)
       ? Backup.fromPartial(object.backup)
+      : undefined;
+    message.effects = (object.effects !== undefined && object.effects !== null)
+      ? Effects.fromPartial(object.effects)
       : undefined;
     return message;
   },

@@ -21,7 +21,7 @@ import {
   type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
 import { FieldMask } from "../../google/protobuf/field_mask.ts";
-import { ObjectMeta, WatchType, watchTypeFromJSON, watchTypeToJSON } from "./common.ts";
+import { Effects, ObjectMeta, WatchType, watchTypeFromJSON, watchTypeToJSON } from "./common.ts";
 
 export const protobufPackage = "keelson.v1";
 
@@ -215,7 +215,11 @@ export interface CreateImageRequest_LabelsEntry {
 /** The image. */
 export interface CreateImageResponse {
   /** The image. */
-  image: Image | undefined;
+  image:
+    | Image
+    | undefined;
+  /** What else the request changes; absent if nothing. */
+  effects?: Effects | undefined;
 }
 
 /** An image to change. */
@@ -1281,13 +1285,16 @@ export const CreateImageRequest_LabelsEntry: MessageFns<CreateImageRequest_Label
 };
 
 function createBaseCreateImageResponse(): CreateImageResponse {
-  return { image: undefined };
+  return { image: undefined, effects: undefined };
 }
 
 export const CreateImageResponse: MessageFns<CreateImageResponse> = {
   encode(message: CreateImageResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.image !== undefined) {
       Image.encode(message.image, writer.uint32(10).fork()).join();
+    }
+    if (message.effects !== undefined) {
+      Effects.encode(message.effects, writer.uint32(18).fork()).join();
     }
     return writer;
   },
@@ -1313,6 +1320,14 @@ export const CreateImageResponse: MessageFns<CreateImageResponse> = {
             message.image = Image.decode(reader, reader.uint32());
             continue;
           }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.effects = Effects.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1326,13 +1341,19 @@ export const CreateImageResponse: MessageFns<CreateImageResponse> = {
   },
 
   fromJSON(object: any): CreateImageResponse {
-    return { image: isSet(object.image) ? Image.fromJSON(object.image) : undefined };
+    return {
+      image: isSet(object.image) ? Image.fromJSON(object.image) : undefined,
+      effects: isSet(object.effects) ? Effects.fromJSON(object.effects) : undefined,
+    };
   },
 
   toJSON(message: CreateImageResponse): unknown {
     const obj: any = {};
     if (message.image !== undefined) {
       obj.image = Image.toJSON(message.image);
+    }
+    if (message.effects !== undefined) {
+      obj.effects = Effects.toJSON(message.effects);
     }
     return obj;
   },
@@ -1343,6 +1364,9 @@ export const CreateImageResponse: MessageFns<CreateImageResponse> = {
   fromPartial<I extends Exact<DeepPartial<CreateImageResponse>, I>>(object: I): CreateImageResponse {
     const message = createBaseCreateImageResponse();
     message.image = (object.image !== undefined && object.image !== null) ? Image.fromPartial(object.image) : undefined;
+    message.effects = (object.effects !== undefined && object.effects !== null)
+      ? Effects.fromPartial(object.effects)
+      : undefined;
     return message;
   },
 };

@@ -437,7 +437,11 @@ export interface CreateNetworkRequest_LabelsEntry {
 /** The network. */
 export interface CreateNetworkResponse {
   /** The network as created, or as it was if it existed with the same parameters. */
-  network: Network | undefined;
+  network:
+    | Network
+    | undefined;
+  /** What else the request changes; absent if nothing. */
+  effects?: Effects | undefined;
 }
 
 /** Filter and page of a listing. */
@@ -2914,13 +2918,16 @@ export const CreateNetworkRequest_LabelsEntry: MessageFns<CreateNetworkRequest_L
 };
 
 function createBaseCreateNetworkResponse(): CreateNetworkResponse {
-  return { network: undefined };
+  return { network: undefined, effects: undefined };
 }
 
 export const CreateNetworkResponse: MessageFns<CreateNetworkResponse> = {
   encode(message: CreateNetworkResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.network !== undefined) {
       Network.encode(message.network, writer.uint32(10).fork()).join();
+    }
+    if (message.effects !== undefined) {
+      Effects.encode(message.effects, writer.uint32(18).fork()).join();
     }
     return writer;
   },
@@ -2946,6 +2953,14 @@ export const CreateNetworkResponse: MessageFns<CreateNetworkResponse> = {
             message.network = Network.decode(reader, reader.uint32());
             continue;
           }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.effects = Effects.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2959,13 +2974,19 @@ export const CreateNetworkResponse: MessageFns<CreateNetworkResponse> = {
   },
 
   fromJSON(object: any): CreateNetworkResponse {
-    return { network: isSet(object.network) ? Network.fromJSON(object.network) : undefined };
+    return {
+      network: isSet(object.network) ? Network.fromJSON(object.network) : undefined,
+      effects: isSet(object.effects) ? Effects.fromJSON(object.effects) : undefined,
+    };
   },
 
   toJSON(message: CreateNetworkResponse): unknown {
     const obj: any = {};
     if (message.network !== undefined) {
       obj.network = Network.toJSON(message.network);
+    }
+    if (message.effects !== undefined) {
+      obj.effects = Effects.toJSON(message.effects);
     }
     return obj;
   },
@@ -2977,6 +2998,9 @@ export const CreateNetworkResponse: MessageFns<CreateNetworkResponse> = {
     const message = createBaseCreateNetworkResponse();
     message.network = (object.network !== undefined && object.network !== null)
       ? Network.fromPartial(object.network)
+      : undefined;
+    message.effects = (object.effects !== undefined && object.effects !== null)
+      ? Effects.fromPartial(object.effects)
       : undefined;
     return message;
   },

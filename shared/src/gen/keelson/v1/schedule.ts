@@ -22,7 +22,7 @@ import {
 } from "@grpc/grpc-js";
 import { FieldMask } from "../../google/protobuf/field_mask.ts";
 import { Timestamp } from "../../google/protobuf/timestamp.ts";
-import { ObjectMeta, WatchType, watchTypeFromJSON, watchTypeToJSON } from "./common.ts";
+import { Effects, ObjectMeta, WatchType, watchTypeFromJSON, watchTypeToJSON } from "./common.ts";
 
 export const protobufPackage = "keelson.v1";
 
@@ -361,7 +361,11 @@ export interface CreateScheduleRequest_LabelsEntry {
 /** The schedule. */
 export interface CreateScheduleResponse {
   /** The schedule as created, or as it was if it existed with the same parameters. */
-  schedule: Schedule | undefined;
+  schedule:
+    | Schedule
+    | undefined;
+  /** What else the request changes; absent if nothing. */
+  effects?: Effects | undefined;
 }
 
 /** A schedule to change. */
@@ -2099,13 +2103,16 @@ export const CreateScheduleRequest_LabelsEntry: MessageFns<CreateScheduleRequest
 };
 
 function createBaseCreateScheduleResponse(): CreateScheduleResponse {
-  return { schedule: undefined };
+  return { schedule: undefined, effects: undefined };
 }
 
 export const CreateScheduleResponse: MessageFns<CreateScheduleResponse> = {
   encode(message: CreateScheduleResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.schedule !== undefined) {
       Schedule.encode(message.schedule, writer.uint32(10).fork()).join();
+    }
+    if (message.effects !== undefined) {
+      Effects.encode(message.effects, writer.uint32(18).fork()).join();
     }
     return writer;
   },
@@ -2131,6 +2138,14 @@ export const CreateScheduleResponse: MessageFns<CreateScheduleResponse> = {
             message.schedule = Schedule.decode(reader, reader.uint32());
             continue;
           }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.effects = Effects.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2144,13 +2159,19 @@ export const CreateScheduleResponse: MessageFns<CreateScheduleResponse> = {
   },
 
   fromJSON(object: any): CreateScheduleResponse {
-    return { schedule: isSet(object.schedule) ? Schedule.fromJSON(object.schedule) : undefined };
+    return {
+      schedule: isSet(object.schedule) ? Schedule.fromJSON(object.schedule) : undefined,
+      effects: isSet(object.effects) ? Effects.fromJSON(object.effects) : undefined,
+    };
   },
 
   toJSON(message: CreateScheduleResponse): unknown {
     const obj: any = {};
     if (message.schedule !== undefined) {
       obj.schedule = Schedule.toJSON(message.schedule);
+    }
+    if (message.effects !== undefined) {
+      obj.effects = Effects.toJSON(message.effects);
     }
     return obj;
   },
@@ -2162,6 +2183,9 @@ export const CreateScheduleResponse: MessageFns<CreateScheduleResponse> = {
     const message = createBaseCreateScheduleResponse();
     message.schedule = (object.schedule !== undefined && object.schedule !== null)
       ? Schedule.fromPartial(object.schedule)
+      : undefined;
+    message.effects = (object.effects !== undefined && object.effects !== null)
+      ? Effects.fromPartial(object.effects)
       : undefined;
     return message;
   },

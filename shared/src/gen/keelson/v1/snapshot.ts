@@ -20,7 +20,15 @@ import {
   type ServiceError,
   type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
-import { Condition, KubernetesObject, ObjectMeta, WatchType, watchTypeFromJSON, watchTypeToJSON } from "./common.ts";
+import {
+  Condition,
+  Effects,
+  KubernetesObject,
+  ObjectMeta,
+  WatchType,
+  watchTypeFromJSON,
+  watchTypeToJSON,
+} from "./common.ts";
 import { Volume } from "./volume.ts";
 
 export const protobufPackage = "keelson.v1";
@@ -331,6 +339,8 @@ export interface CreateSnapshotGroupResponse {
   snapshots: Snapshot[];
   /** Name of the operation to watch. */
   operation: string;
+  /** What else the request changes; absent if nothing. */
+  effects?: Effects | undefined;
 }
 
 /** The snapshot to roll back to. */
@@ -385,6 +395,8 @@ export interface CreateSnapshotResponse {
     | undefined;
   /** Name of the operation to watch. */
   operation: string;
+  /** What else the request changes; absent if nothing. */
+  effects?: Effects | undefined;
 }
 
 /** Filter and page of a listing. */
@@ -505,7 +517,11 @@ export interface RestoreSnapshotResponse {
   /** Name of the operation to watch. */
   operation: string;
   /** Protection of the source that the new volume lacks, if any. */
-  warning?: string | undefined;
+  warning?:
+    | string
+    | undefined;
+  /** What else the request changes; absent if nothing. */
+  effects?: Effects | undefined;
 }
 
 /** Which snapshot to delete. */
@@ -1663,7 +1679,7 @@ export const CreateSnapshotGroupRequest_LabelsEntry: MessageFns<CreateSnapshotGr
 };
 
 function createBaseCreateSnapshotGroupResponse(): CreateSnapshotGroupResponse {
-  return { snapshots: [], operation: "" };
+  return { snapshots: [], operation: "", effects: undefined };
 }
 
 export const CreateSnapshotGroupResponse: MessageFns<CreateSnapshotGroupResponse> = {
@@ -1673,6 +1689,9 @@ export const CreateSnapshotGroupResponse: MessageFns<CreateSnapshotGroupResponse
     }
     if (message.operation !== "") {
       writer.uint32(18).string(message.operation);
+    }
+    if (message.effects !== undefined) {
+      Effects.encode(message.effects, writer.uint32(26).fork()).join();
     }
     return writer;
   },
@@ -1706,6 +1725,14 @@ export const CreateSnapshotGroupResponse: MessageFns<CreateSnapshotGroupResponse
             message.operation = reader.string();
             continue;
           }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.effects = Effects.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1724,6 +1751,7 @@ export const CreateSnapshotGroupResponse: MessageFns<CreateSnapshotGroupResponse
         ? object.snapshots.map((e: any) => Snapshot.fromJSON(e))
         : [],
       operation: isSet(object.operation) ? globalThis.String(object.operation) : "",
+      effects: isSet(object.effects) ? Effects.fromJSON(object.effects) : undefined,
     };
   },
 
@@ -1735,6 +1763,9 @@ export const CreateSnapshotGroupResponse: MessageFns<CreateSnapshotGroupResponse
     if (message.operation !== "") {
       obj.operation = message.operation;
     }
+    if (message.effects !== undefined) {
+      obj.effects = Effects.toJSON(message.effects);
+    }
     return obj;
   },
 
@@ -1745,6 +1776,9 @@ export const CreateSnapshotGroupResponse: MessageFns<CreateSnapshotGroupResponse
     const message = createBaseCreateSnapshotGroupResponse();
     message.snapshots = object.snapshots?.map((e) => Snapshot.fromPartial(e)) || [];
     message.operation = object.operation ?? "";
+    message.effects = (object.effects !== undefined && object.effects !== null)
+      ? Effects.fromPartial(object.effects)
+      : undefined;
     return message;
   },
 };
@@ -2226,7 +2260,7 @@ export const CreateSnapshotRequest_LabelsEntry: MessageFns<CreateSnapshotRequest
 };
 
 function createBaseCreateSnapshotResponse(): CreateSnapshotResponse {
-  return { snapshot: undefined, operation: "" };
+  return { snapshot: undefined, operation: "", effects: undefined };
 }
 
 export const CreateSnapshotResponse: MessageFns<CreateSnapshotResponse> = {
@@ -2236,6 +2270,9 @@ export const CreateSnapshotResponse: MessageFns<CreateSnapshotResponse> = {
     }
     if (message.operation !== "") {
       writer.uint32(18).string(message.operation);
+    }
+    if (message.effects !== undefined) {
+      Effects.encode(message.effects, writer.uint32(26).fork()).join();
     }
     return writer;
   },
@@ -2269,6 +2306,14 @@ export const CreateSnapshotResponse: MessageFns<CreateSnapshotResponse> = {
             message.operation = reader.string();
             continue;
           }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.effects = Effects.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2285,6 +2330,7 @@ export const CreateSnapshotResponse: MessageFns<CreateSnapshotResponse> = {
     return {
       snapshot: isSet(object.snapshot) ? Snapshot.fromJSON(object.snapshot) : undefined,
       operation: isSet(object.operation) ? globalThis.String(object.operation) : "",
+      effects: isSet(object.effects) ? Effects.fromJSON(object.effects) : undefined,
     };
   },
 
@@ -2295,6 +2341,9 @@ export const CreateSnapshotResponse: MessageFns<CreateSnapshotResponse> = {
     }
     if (message.operation !== "") {
       obj.operation = message.operation;
+    }
+    if (message.effects !== undefined) {
+      obj.effects = Effects.toJSON(message.effects);
     }
     return obj;
   },
@@ -2308,6 +2357,9 @@ export const CreateSnapshotResponse: MessageFns<CreateSnapshotResponse> = {
       ? Snapshot.fromPartial(object.snapshot)
       : undefined;
     message.operation = object.operation ?? "";
+    message.effects = (object.effects !== undefined && object.effects !== null)
+      ? Effects.fromPartial(object.effects)
+      : undefined;
     return message;
   },
 };
@@ -3433,7 +3485,7 @@ export const RestoreSnapshotRequest_LabelsEntry: MessageFns<RestoreSnapshotReque
 };
 
 function createBaseRestoreSnapshotResponse(): RestoreSnapshotResponse {
-  return { volume: undefined, operation: "", warning: undefined };
+  return { volume: undefined, operation: "", warning: undefined, effects: undefined };
 }
 
 export const RestoreSnapshotResponse: MessageFns<RestoreSnapshotResponse> = {
@@ -3446,6 +3498,9 @@ export const RestoreSnapshotResponse: MessageFns<RestoreSnapshotResponse> = {
     }
     if (message.warning !== undefined) {
       writer.uint32(26).string(message.warning);
+    }
+    if (message.effects !== undefined) {
+      Effects.encode(message.effects, writer.uint32(34).fork()).join();
     }
     return writer;
   },
@@ -3487,6 +3542,14 @@ export const RestoreSnapshotResponse: MessageFns<RestoreSnapshotResponse> = {
             message.warning = reader.string();
             continue;
           }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.effects = Effects.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3504,6 +3567,7 @@ export const RestoreSnapshotResponse: MessageFns<RestoreSnapshotResponse> = {
       volume: isSet(object.volume) ? Volume.fromJSON(object.volume) : undefined,
       operation: isSet(object.operation) ? globalThis.String(object.operation) : "",
       warning: isSet(object.warning) ? globalThis.String(object.warning) : undefined,
+      effects: isSet(object.effects) ? Effects.fromJSON(object.effects) : undefined,
     };
   },
 
@@ -3518,6 +3582,9 @@ export const RestoreSnapshotResponse: MessageFns<RestoreSnapshotResponse> = {
     if (message.warning !== undefined) {
       obj.warning = message.warning;
     }
+    if (message.effects !== undefined) {
+      obj.effects = Effects.toJSON(message.effects);
+    }
     return obj;
   },
 
@@ -3531,6 +3598,9 @@ export const RestoreSnapshotResponse: MessageFns<RestoreSnapshotResponse> = {
       : undefined;
     message.operation = object.operation ?? "";
     message.warning = object.warning ?? undefined;
+    message.effects = (object.effects !== undefined && object.effects !== null)
+      ? Effects.fromPartial(object.effects)
+      : undefined;
     return message;
   },
 };

@@ -21,7 +21,7 @@ import {
   type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
 import { FieldMask } from "../../google/protobuf/field_mask.ts";
-import { ObjectMeta, WatchType, watchTypeFromJSON, watchTypeToJSON } from "./common.ts";
+import { Effects, ObjectMeta, WatchType, watchTypeFromJSON, watchTypeToJSON } from "./common.ts";
 
 export const protobufPackage = "keelson.v1";
 
@@ -79,7 +79,11 @@ export interface CreateSshKeyRequest_LabelsEntry {
 /** The SSH key. */
 export interface CreateSshKeyResponse {
   /** The SSH key as created, or as it was if it existed with the same parameters. */
-  sshKey: SshKey | undefined;
+  sshKey:
+    | SshKey
+    | undefined;
+  /** What else the request changes; absent if nothing. */
+  effects?: Effects | undefined;
 }
 
 /** An SSH key to change. */
@@ -710,13 +714,16 @@ export const CreateSshKeyRequest_LabelsEntry: MessageFns<CreateSshKeyRequest_Lab
 };
 
 function createBaseCreateSshKeyResponse(): CreateSshKeyResponse {
-  return { sshKey: undefined };
+  return { sshKey: undefined, effects: undefined };
 }
 
 export const CreateSshKeyResponse: MessageFns<CreateSshKeyResponse> = {
   encode(message: CreateSshKeyResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.sshKey !== undefined) {
       SshKey.encode(message.sshKey, writer.uint32(10).fork()).join();
+    }
+    if (message.effects !== undefined) {
+      Effects.encode(message.effects, writer.uint32(18).fork()).join();
     }
     return writer;
   },
@@ -742,6 +749,14 @@ export const CreateSshKeyResponse: MessageFns<CreateSshKeyResponse> = {
             message.sshKey = SshKey.decode(reader, reader.uint32());
             continue;
           }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.effects = Effects.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -761,6 +776,7 @@ export const CreateSshKeyResponse: MessageFns<CreateSshKeyResponse> = {
         : isSet(object.ssh_key)
         ? SshKey.fromJSON(object.ssh_key)
         : undefined,
+      effects: isSet(object.effects) ? Effects.fromJSON(object.effects) : undefined,
     };
   },
 
@@ -768,6 +784,9 @@ export const CreateSshKeyResponse: MessageFns<CreateSshKeyResponse> = {
     const obj: any = {};
     if (message.sshKey !== undefined) {
       obj.sshKey = SshKey.toJSON(message.sshKey);
+    }
+    if (message.effects !== undefined) {
+      obj.effects = Effects.toJSON(message.effects);
     }
     return obj;
   },
@@ -779,6 +798,9 @@ export const CreateSshKeyResponse: MessageFns<CreateSshKeyResponse> = {
     const message = createBaseCreateSshKeyResponse();
     message.sshKey = (object.sshKey !== undefined && object.sshKey !== null)
       ? SshKey.fromPartial(object.sshKey)
+      : undefined;
+    message.effects = (object.effects !== undefined && object.effects !== null)
+      ? Effects.fromPartial(object.effects)
       : undefined;
     return message;
   },

@@ -21,7 +21,7 @@ import {
   type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
 import { FieldMask } from "../../google/protobuf/field_mask.ts";
-import { ObjectMeta, WatchType, watchTypeFromJSON, watchTypeToJSON } from "./common.ts";
+import { Effects, ObjectMeta, WatchType, watchTypeFromJSON, watchTypeToJSON } from "./common.ts";
 import { ReplicationPolicy } from "./replication.ts";
 import { StoragePoolKind, storagePoolKindFromJSON, storagePoolKindToJSON } from "./storage_pool.ts";
 
@@ -339,6 +339,8 @@ export interface DeleteStorageClassRequest {
 
 /** No fields. */
 export interface DeleteStorageClassResponse {
+  /** What else the request changes; absent if nothing. */
+  effects?: Effects | undefined;
 }
 
 function createBaseStorageClass(): StorageClass {
@@ -2264,11 +2266,14 @@ export const DeleteStorageClassRequest: MessageFns<DeleteStorageClassRequest> = 
 };
 
 function createBaseDeleteStorageClassResponse(): DeleteStorageClassResponse {
-  return {};
+  return { effects: undefined };
 }
 
 export const DeleteStorageClassResponse: MessageFns<DeleteStorageClassResponse> = {
-  encode(_: DeleteStorageClassResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: DeleteStorageClassResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.effects !== undefined) {
+      Effects.encode(message.effects, writer.uint32(10).fork()).join();
+    }
     return writer;
   },
 
@@ -2285,6 +2290,14 @@ export const DeleteStorageClassResponse: MessageFns<DeleteStorageClassResponse> 
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.effects = Effects.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2297,20 +2310,26 @@ export const DeleteStorageClassResponse: MessageFns<DeleteStorageClassResponse> 
     }
   },
 
-  fromJSON(_: any): DeleteStorageClassResponse {
-    return {};
+  fromJSON(object: any): DeleteStorageClassResponse {
+    return { effects: isSet(object.effects) ? Effects.fromJSON(object.effects) : undefined };
   },
 
-  toJSON(_: DeleteStorageClassResponse): unknown {
+  toJSON(message: DeleteStorageClassResponse): unknown {
     const obj: any = {};
+    if (message.effects !== undefined) {
+      obj.effects = Effects.toJSON(message.effects);
+    }
     return obj;
   },
 
   create<I extends Exact<DeepPartial<DeleteStorageClassResponse>, I>>(base?: I): DeleteStorageClassResponse {
     return DeleteStorageClassResponse.fromPartial(base ?? ({} as any));
   },
-  fromPartial<I extends Exact<DeepPartial<DeleteStorageClassResponse>, I>>(_: I): DeleteStorageClassResponse {
+  fromPartial<I extends Exact<DeepPartial<DeleteStorageClassResponse>, I>>(object: I): DeleteStorageClassResponse {
     const message = createBaseDeleteStorageClassResponse();
+    message.effects = (object.effects !== undefined && object.effects !== null)
+      ? Effects.fromPartial(object.effects)
+      : undefined;
     return message;
   },
 };

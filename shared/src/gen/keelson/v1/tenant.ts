@@ -399,7 +399,11 @@ export interface CreateTenantRequest_LabelsEntry {
 /** The tenant. */
 export interface CreateTenantResponse {
   /** The tenant as created, or as it was if it existed with the same parameters. */
-  tenant: Tenant | undefined;
+  tenant:
+    | Tenant
+    | undefined;
+  /** What else the request changes; absent if nothing. */
+  effects?: Effects | undefined;
 }
 
 /** Filter and page of a listing. */
@@ -527,7 +531,11 @@ export interface UpdateTenantRequest_SetLabelsEntry {
 /** The changed tenant. */
 export interface UpdateTenantResponse {
   /** The tenant after the change. */
-  tenant: Tenant | undefined;
+  tenant:
+    | Tenant
+    | undefined;
+  /** What else the request changes; absent if nothing. */
+  effects?: Effects | undefined;
 }
 
 /** Which tenant to delete. */
@@ -2602,13 +2610,16 @@ export const CreateTenantRequest_LabelsEntry: MessageFns<CreateTenantRequest_Lab
 };
 
 function createBaseCreateTenantResponse(): CreateTenantResponse {
-  return { tenant: undefined };
+  return { tenant: undefined, effects: undefined };
 }
 
 export const CreateTenantResponse: MessageFns<CreateTenantResponse> = {
   encode(message: CreateTenantResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.tenant !== undefined) {
       Tenant.encode(message.tenant, writer.uint32(10).fork()).join();
+    }
+    if (message.effects !== undefined) {
+      Effects.encode(message.effects, writer.uint32(18).fork()).join();
     }
     return writer;
   },
@@ -2634,6 +2645,14 @@ export const CreateTenantResponse: MessageFns<CreateTenantResponse> = {
             message.tenant = Tenant.decode(reader, reader.uint32());
             continue;
           }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.effects = Effects.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2647,13 +2666,19 @@ export const CreateTenantResponse: MessageFns<CreateTenantResponse> = {
   },
 
   fromJSON(object: any): CreateTenantResponse {
-    return { tenant: isSet(object.tenant) ? Tenant.fromJSON(object.tenant) : undefined };
+    return {
+      tenant: isSet(object.tenant) ? Tenant.fromJSON(object.tenant) : undefined,
+      effects: isSet(object.effects) ? Effects.fromJSON(object.effects) : undefined,
+    };
   },
 
   toJSON(message: CreateTenantResponse): unknown {
     const obj: any = {};
     if (message.tenant !== undefined) {
       obj.tenant = Tenant.toJSON(message.tenant);
+    }
+    if (message.effects !== undefined) {
+      obj.effects = Effects.toJSON(message.effects);
     }
     return obj;
   },
@@ -2665,6 +2690,9 @@ export const CreateTenantResponse: MessageFns<CreateTenantResponse> = {
     const message = createBaseCreateTenantResponse();
     message.tenant = (object.tenant !== undefined && object.tenant !== null)
       ? Tenant.fromPartial(object.tenant)
+      : undefined;
+    message.effects = (object.effects !== undefined && object.effects !== null)
+      ? Effects.fromPartial(object.effects)
       : undefined;
     return message;
   },
@@ -3839,13 +3867,16 @@ export const UpdateTenantRequest_SetLabelsEntry: MessageFns<UpdateTenantRequest_
 };
 
 function createBaseUpdateTenantResponse(): UpdateTenantResponse {
-  return { tenant: undefined };
+  return { tenant: undefined, effects: undefined };
 }
 
 export const UpdateTenantResponse: MessageFns<UpdateTenantResponse> = {
   encode(message: UpdateTenantResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.tenant !== undefined) {
       Tenant.encode(message.tenant, writer.uint32(10).fork()).join();
+    }
+    if (message.effects !== undefined) {
+      Effects.encode(message.effects, writer.uint32(18).fork()).join();
     }
     return writer;
   },
@@ -3871,6 +3902,14 @@ export const UpdateTenantResponse: MessageFns<UpdateTenantResponse> = {
             message.tenant = Tenant.decode(reader, reader.uint32());
             continue;
           }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.effects = Effects.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3884,13 +3923,19 @@ export const UpdateTenantResponse: MessageFns<UpdateTenantResponse> = {
   },
 
   fromJSON(object: any): UpdateTenantResponse {
-    return { tenant: isSet(object.tenant) ? Tenant.fromJSON(object.tenant) : undefined };
+    return {
+      tenant: isSet(object.tenant) ? Tenant.fromJSON(object.tenant) : undefined,
+      effects: isSet(object.effects) ? Effects.fromJSON(object.effects) : undefined,
+    };
   },
 
   toJSON(message: UpdateTenantResponse): unknown {
     const obj: any = {};
     if (message.tenant !== undefined) {
       obj.tenant = Tenant.toJSON(message.tenant);
+    }
+    if (message.effects !== undefined) {
+      obj.effects = Effects.toJSON(message.effects);
     }
     return obj;
   },
@@ -3902,6 +3947,9 @@ export const UpdateTenantResponse: MessageFns<UpdateTenantResponse> = {
     const message = createBaseUpdateTenantResponse();
     message.tenant = (object.tenant !== undefined && object.tenant !== null)
       ? Tenant.fromPartial(object.tenant)
+      : undefined;
+    message.effects = (object.effects !== undefined && object.effects !== null)
+      ? Effects.fromPartial(object.effects)
       : undefined;
     return message;
   },

@@ -954,7 +954,11 @@ export interface CreateVirtualMachineResponse {
     | string
     | undefined;
   /** Why the user data will keep the login user from being created; absent if it will not. */
-  loginWarning?: string | undefined;
+  loginWarning?:
+    | string
+    | undefined;
+  /** What else the request changes; absent if nothing. */
+  effects?: Effects | undefined;
 }
 
 /** A VM to import. */
@@ -994,6 +998,8 @@ export interface ImportVirtualMachineResponse {
   session: string;
   /** The disks to write, including one with the bus FIRMWARE that the coordinator has added. */
   disks: ImportProgress[];
+  /** What else the request changes; absent if nothing. */
+  effects?: Effects | undefined;
 }
 
 /** VMs to place together. */
@@ -1280,7 +1286,11 @@ export interface PowerVirtualMachineRequest {
 /** The VM; its engine performs the action asynchronously. */
 export interface PowerVirtualMachineResponse {
   /** The VM. */
-  virtualMachine: VirtualMachine | undefined;
+  virtualMachine:
+    | VirtualMachine
+    | undefined;
+  /** What else the request changes; absent if nothing. */
+  effects?: Effects | undefined;
 }
 
 /** A VM to move. */
@@ -1564,6 +1574,8 @@ export interface CloneVirtualMachineResponse {
   operation: string;
   /** Differences from the source. */
   notes: string[];
+  /** What else the request changes; absent if nothing. */
+  effects?: Effects | undefined;
 }
 
 /** A VM to reinstall. */
@@ -5167,6 +5179,7 @@ function createBaseCreateVirtualMachineResponse(): CreateVirtualMachineResponse 
     placementReport: undefined,
     migrationWarning: undefined,
     loginWarning: undefined,
+    effects: undefined,
   };
 }
 
@@ -5183,6 +5196,9 @@ export const CreateVirtualMachineResponse: MessageFns<CreateVirtualMachineRespon
     }
     if (message.loginWarning !== undefined) {
       writer.uint32(34).string(message.loginWarning);
+    }
+    if (message.effects !== undefined) {
+      Effects.encode(message.effects, writer.uint32(42).fork()).join();
     }
     return writer;
   },
@@ -5232,6 +5248,14 @@ export const CreateVirtualMachineResponse: MessageFns<CreateVirtualMachineRespon
             message.loginWarning = reader.string();
             continue;
           }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.effects = Effects.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -5266,6 +5290,7 @@ export const CreateVirtualMachineResponse: MessageFns<CreateVirtualMachineRespon
         : isSet(object.login_warning)
         ? globalThis.String(object.login_warning)
         : undefined,
+      effects: isSet(object.effects) ? Effects.fromJSON(object.effects) : undefined,
     };
   },
 
@@ -5283,6 +5308,9 @@ export const CreateVirtualMachineResponse: MessageFns<CreateVirtualMachineRespon
     if (message.loginWarning !== undefined) {
       obj.loginWarning = message.loginWarning;
     }
+    if (message.effects !== undefined) {
+      obj.effects = Effects.toJSON(message.effects);
+    }
     return obj;
   },
 
@@ -5299,6 +5327,9 @@ export const CreateVirtualMachineResponse: MessageFns<CreateVirtualMachineRespon
       : undefined;
     message.migrationWarning = object.migrationWarning ?? undefined;
     message.loginWarning = object.loginWarning ?? undefined;
+    message.effects = (object.effects !== undefined && object.effects !== null)
+      ? Effects.fromPartial(object.effects)
+      : undefined;
     return message;
   },
 };
@@ -5562,7 +5593,14 @@ export const ImportVirtualMachineRequest_LabelsEntry: MessageFns<ImportVirtualMa
 };
 
 function createBaseImportVirtualMachineResponse(): ImportVirtualMachineResponse {
-  return { virtualMachine: undefined, placementReport: undefined, operation: "", session: "", disks: [] };
+  return {
+    virtualMachine: undefined,
+    placementReport: undefined,
+    operation: "",
+    session: "",
+    disks: [],
+    effects: undefined,
+  };
 }
 
 export const ImportVirtualMachineResponse: MessageFns<ImportVirtualMachineResponse> = {
@@ -5581,6 +5619,9 @@ export const ImportVirtualMachineResponse: MessageFns<ImportVirtualMachineRespon
     }
     for (const v of message.disks) {
       ImportProgress.encode(v!, writer.uint32(42).fork()).join();
+    }
+    if (message.effects !== undefined) {
+      Effects.encode(message.effects, writer.uint32(50).fork()).join();
     }
     return writer;
   },
@@ -5638,6 +5679,14 @@ export const ImportVirtualMachineResponse: MessageFns<ImportVirtualMachineRespon
             message.disks.push(ImportProgress.decode(reader, reader.uint32()));
             continue;
           }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.effects = Effects.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -5665,6 +5714,7 @@ export const ImportVirtualMachineResponse: MessageFns<ImportVirtualMachineRespon
       operation: isSet(object.operation) ? globalThis.String(object.operation) : "",
       session: isSet(object.session) ? globalThis.String(object.session) : "",
       disks: globalThis.Array.isArray(object?.disks) ? object.disks.map((e: any) => ImportProgress.fromJSON(e)) : [],
+      effects: isSet(object.effects) ? Effects.fromJSON(object.effects) : undefined,
     };
   },
 
@@ -5685,6 +5735,9 @@ export const ImportVirtualMachineResponse: MessageFns<ImportVirtualMachineRespon
     if (message.disks?.length) {
       obj.disks = message.disks.map((e) => ImportProgress.toJSON(e));
     }
+    if (message.effects !== undefined) {
+      obj.effects = Effects.toJSON(message.effects);
+    }
     return obj;
   },
 
@@ -5702,6 +5755,9 @@ export const ImportVirtualMachineResponse: MessageFns<ImportVirtualMachineRespon
     message.operation = object.operation ?? "";
     message.session = object.session ?? "";
     message.disks = object.disks?.map((e) => ImportProgress.fromPartial(e)) || [];
+    message.effects = (object.effects !== undefined && object.effects !== null)
+      ? Effects.fromPartial(object.effects)
+      : undefined;
     return message;
   },
 };
@@ -8124,13 +8180,16 @@ export const PowerVirtualMachineRequest: MessageFns<PowerVirtualMachineRequest> 
 };
 
 function createBasePowerVirtualMachineResponse(): PowerVirtualMachineResponse {
-  return { virtualMachine: undefined };
+  return { virtualMachine: undefined, effects: undefined };
 }
 
 export const PowerVirtualMachineResponse: MessageFns<PowerVirtualMachineResponse> = {
   encode(message: PowerVirtualMachineResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.virtualMachine !== undefined) {
       VirtualMachine.encode(message.virtualMachine, writer.uint32(10).fork()).join();
+    }
+    if (message.effects !== undefined) {
+      Effects.encode(message.effects, writer.uint32(18).fork()).join();
     }
     return writer;
   },
@@ -8156,6 +8215,14 @@ export const PowerVirtualMachineResponse: MessageFns<PowerVirtualMachineResponse
             message.virtualMachine = VirtualMachine.decode(reader, reader.uint32());
             continue;
           }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.effects = Effects.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -8175,6 +8242,7 @@ export const PowerVirtualMachineResponse: MessageFns<PowerVirtualMachineResponse
         : isSet(object.virtual_machine)
         ? VirtualMachine.fromJSON(object.virtual_machine)
         : undefined,
+      effects: isSet(object.effects) ? Effects.fromJSON(object.effects) : undefined,
     };
   },
 
@@ -8182,6 +8250,9 @@ export const PowerVirtualMachineResponse: MessageFns<PowerVirtualMachineResponse
     const obj: any = {};
     if (message.virtualMachine !== undefined) {
       obj.virtualMachine = VirtualMachine.toJSON(message.virtualMachine);
+    }
+    if (message.effects !== undefined) {
+      obj.effects = Effects.toJSON(message.effects);
     }
     return obj;
   },
@@ -8193,6 +8264,9 @@ export const PowerVirtualMachineResponse: MessageFns<PowerVirtualMachineResponse
     const message = createBasePowerVirtualMachineResponse();
     message.virtualMachine = (object.virtualMachine !== undefined && object.virtualMachine !== null)
       ? VirtualMachine.fromPartial(object.virtualMachine)
+      : undefined;
+    message.effects = (object.effects !== undefined && object.effects !== null)
+      ? Effects.fromPartial(object.effects)
       : undefined;
     return message;
   },
@@ -10813,7 +10887,7 @@ export const CloneVirtualMachineRequest_LabelsEntry: MessageFns<CloneVirtualMach
 };
 
 function createBaseCloneVirtualMachineResponse(): CloneVirtualMachineResponse {
-  return { virtualMachine: undefined, operation: "", notes: [] };
+  return { virtualMachine: undefined, operation: "", notes: [], effects: undefined };
 }
 
 export const CloneVirtualMachineResponse: MessageFns<CloneVirtualMachineResponse> = {
@@ -10826,6 +10900,9 @@ export const CloneVirtualMachineResponse: MessageFns<CloneVirtualMachineResponse
     }
     for (const v of message.notes) {
       writer.uint32(26).string(v!);
+    }
+    if (message.effects !== undefined) {
+      Effects.encode(message.effects, writer.uint32(34).fork()).join();
     }
     return writer;
   },
@@ -10867,6 +10944,14 @@ export const CloneVirtualMachineResponse: MessageFns<CloneVirtualMachineResponse
             message.notes.push(reader.string());
             continue;
           }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.effects = Effects.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -10888,6 +10973,7 @@ export const CloneVirtualMachineResponse: MessageFns<CloneVirtualMachineResponse
         : undefined,
       operation: isSet(object.operation) ? globalThis.String(object.operation) : "",
       notes: globalThis.Array.isArray(object?.notes) ? object.notes.map((e: any) => globalThis.String(e)) : [],
+      effects: isSet(object.effects) ? Effects.fromJSON(object.effects) : undefined,
     };
   },
 
@@ -10902,6 +10988,9 @@ export const CloneVirtualMachineResponse: MessageFns<CloneVirtualMachineResponse
     if (message.notes?.length) {
       obj.notes = message.notes;
     }
+    if (message.effects !== undefined) {
+      obj.effects = Effects.toJSON(message.effects);
+    }
     return obj;
   },
 
@@ -10915,6 +11004,9 @@ export const CloneVirtualMachineResponse: MessageFns<CloneVirtualMachineResponse
       : undefined;
     message.operation = object.operation ?? "";
     message.notes = object.notes?.map((e) => e) || [];
+    message.effects = (object.effects !== undefined && object.effects !== null)
+      ? Effects.fromPartial(object.effects)
+      : undefined;
     return message;
   },
 };

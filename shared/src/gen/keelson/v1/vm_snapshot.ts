@@ -20,7 +20,7 @@ import {
   type ServiceError,
   type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
-import { ObjectMeta, WatchType, watchTypeFromJSON, watchTypeToJSON } from "./common.ts";
+import { Effects, ObjectMeta, WatchType, watchTypeFromJSON, watchTypeToJSON } from "./common.ts";
 import { SnapshotPhase, snapshotPhaseFromJSON, snapshotPhaseToJSON } from "./snapshot.ts";
 import { VirtualMachineSpec } from "./virtual_machine.ts";
 
@@ -107,6 +107,8 @@ export interface CreateVmSnapshotResponse {
     | undefined;
   /** Name of the operation to watch; empty after a dry run. */
   operation: string;
+  /** What else the request changes; absent if nothing. */
+  effects?: Effects | undefined;
 }
 
 /** Filter and page of a listing. */
@@ -931,7 +933,7 @@ export const CreateVmSnapshotRequest_LabelsEntry: MessageFns<CreateVmSnapshotReq
 };
 
 function createBaseCreateVmSnapshotResponse(): CreateVmSnapshotResponse {
-  return { vmSnapshot: undefined, operation: "" };
+  return { vmSnapshot: undefined, operation: "", effects: undefined };
 }
 
 export const CreateVmSnapshotResponse: MessageFns<CreateVmSnapshotResponse> = {
@@ -941,6 +943,9 @@ export const CreateVmSnapshotResponse: MessageFns<CreateVmSnapshotResponse> = {
     }
     if (message.operation !== "") {
       writer.uint32(18).string(message.operation);
+    }
+    if (message.effects !== undefined) {
+      Effects.encode(message.effects, writer.uint32(26).fork()).join();
     }
     return writer;
   },
@@ -974,6 +979,14 @@ export const CreateVmSnapshotResponse: MessageFns<CreateVmSnapshotResponse> = {
             message.operation = reader.string();
             continue;
           }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.effects = Effects.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -994,6 +1007,7 @@ export const CreateVmSnapshotResponse: MessageFns<CreateVmSnapshotResponse> = {
         ? VmSnapshot.fromJSON(object.vm_snapshot)
         : undefined,
       operation: isSet(object.operation) ? globalThis.String(object.operation) : "",
+      effects: isSet(object.effects) ? Effects.fromJSON(object.effects) : undefined,
     };
   },
 
@@ -1004,6 +1018,9 @@ export const CreateVmSnapshotResponse: MessageFns<CreateVmSnapshotResponse> = {
     }
     if (message.operation !== "") {
       obj.operation = message.operation;
+    }
+    if (message.effects !== undefined) {
+      obj.effects = Effects.toJSON(message.effects);
     }
     return obj;
   },
@@ -1017,6 +1034,9 @@ export const CreateVmSnapshotResponse: MessageFns<CreateVmSnapshotResponse> = {
       ? VmSnapshot.fromPartial(object.vmSnapshot)
       : undefined;
     message.operation = object.operation ?? "";
+    message.effects = (object.effects !== undefined && object.effects !== null)
+      ? Effects.fromPartial(object.effects)
+      : undefined;
     return message;
   },
 };

@@ -24,6 +24,7 @@ import { Timestamp } from "../../google/protobuf/timestamp.ts";
 import {
   Condition,
   Deletions,
+  Effects,
   KubernetesObject,
   ObjectMeta,
   WatchType,
@@ -663,7 +664,11 @@ export interface AddReplicaResponse {
   /** Name of the operation to watch; empty after a dry run. */
   operation: string;
   /** Explanation of the chosen target. */
-  placementReport: PlacementReport | undefined;
+  placementReport:
+    | PlacementReport
+    | undefined;
+  /** What else the request changes; absent if nothing. */
+  effects?: Effects | undefined;
 }
 
 /** A replica to remove. */
@@ -758,7 +763,11 @@ export interface CloneVolumeResponse {
   /** Name of the operation to watch. */
   operation: string;
   /** Protection of the source that the new volume lacks, if any. */
-  warning?: string | undefined;
+  warning?:
+    | string
+    | undefined;
+  /** What else the request changes; absent if nothing. */
+  effects?: Effects | undefined;
 }
 
 /** Volume data in the pools that no record describes. */
@@ -838,7 +847,11 @@ export interface AdoptVolumeResponse {
   /** Name of the operation to watch. */
   operation: string;
   /** The copy that is used. */
-  copy: ForeignCopy | undefined;
+  copy:
+    | ForeignCopy
+    | undefined;
+  /** What else the request changes; absent if nothing. */
+  effects?: Effects | undefined;
 }
 
 /** A foreign volume to delete. */
@@ -903,7 +916,11 @@ export interface CreateVolumeResponse {
     | Volume
     | undefined;
   /** Explanation of the placement; absent if the volume existed, or with `omit_report`. */
-  placementReport: PlacementReport | undefined;
+  placementReport:
+    | PlacementReport
+    | undefined;
+  /** What else the request changes; absent if nothing. */
+  effects?: Effects | undefined;
 }
 
 /** Volumes to create. */
@@ -1032,6 +1049,8 @@ export interface ResizeVolumeResponse {
     | undefined;
   /** Name of the operation to watch; empty if the size was reached already. */
   operation: string;
+  /** What else the request changes; absent if nothing. */
+  effects?: Effects | undefined;
 }
 
 /** A replica to move. */
@@ -1114,7 +1133,11 @@ export interface MigrateVolumeResponse {
   /** Side effects, such as snapshots that cannot move. */
   warnings: string[];
   /** What the request deletes; absent if nothing. */
-  deletions?: Deletions | undefined;
+  deletions?:
+    | Deletions
+    | undefined;
+  /** What else the request changes; absent if nothing. */
+  effects?: Effects | undefined;
 }
 
 /** Which volume to delete. */
@@ -3496,7 +3519,7 @@ export const AddReplicaRequest: MessageFns<AddReplicaRequest> = {
 };
 
 function createBaseAddReplicaResponse(): AddReplicaResponse {
-  return { volume: undefined, operation: "", placementReport: undefined };
+  return { volume: undefined, operation: "", placementReport: undefined, effects: undefined };
 }
 
 export const AddReplicaResponse: MessageFns<AddReplicaResponse> = {
@@ -3509,6 +3532,9 @@ export const AddReplicaResponse: MessageFns<AddReplicaResponse> = {
     }
     if (message.placementReport !== undefined) {
       PlacementReport.encode(message.placementReport, writer.uint32(26).fork()).join();
+    }
+    if (message.effects !== undefined) {
+      Effects.encode(message.effects, writer.uint32(34).fork()).join();
     }
     return writer;
   },
@@ -3550,6 +3576,14 @@ export const AddReplicaResponse: MessageFns<AddReplicaResponse> = {
             message.placementReport = PlacementReport.decode(reader, reader.uint32());
             continue;
           }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.effects = Effects.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3571,6 +3605,7 @@ export const AddReplicaResponse: MessageFns<AddReplicaResponse> = {
         : isSet(object.placement_report)
         ? PlacementReport.fromJSON(object.placement_report)
         : undefined,
+      effects: isSet(object.effects) ? Effects.fromJSON(object.effects) : undefined,
     };
   },
 
@@ -3584,6 +3619,9 @@ export const AddReplicaResponse: MessageFns<AddReplicaResponse> = {
     }
     if (message.placementReport !== undefined) {
       obj.placementReport = PlacementReport.toJSON(message.placementReport);
+    }
+    if (message.effects !== undefined) {
+      obj.effects = Effects.toJSON(message.effects);
     }
     return obj;
   },
@@ -3599,6 +3637,9 @@ export const AddReplicaResponse: MessageFns<AddReplicaResponse> = {
     message.operation = object.operation ?? "";
     message.placementReport = (object.placementReport !== undefined && object.placementReport !== null)
       ? PlacementReport.fromPartial(object.placementReport)
+      : undefined;
+    message.effects = (object.effects !== undefined && object.effects !== null)
+      ? Effects.fromPartial(object.effects)
       : undefined;
     return message;
   },
@@ -4555,7 +4596,7 @@ export const CloneVolumeRequest_LabelsEntry: MessageFns<CloneVolumeRequest_Label
 };
 
 function createBaseCloneVolumeResponse(): CloneVolumeResponse {
-  return { operation: "", warning: undefined };
+  return { operation: "", warning: undefined, effects: undefined };
 }
 
 export const CloneVolumeResponse: MessageFns<CloneVolumeResponse> = {
@@ -4565,6 +4606,9 @@ export const CloneVolumeResponse: MessageFns<CloneVolumeResponse> = {
     }
     if (message.warning !== undefined) {
       writer.uint32(18).string(message.warning);
+    }
+    if (message.effects !== undefined) {
+      Effects.encode(message.effects, writer.uint32(26).fork()).join();
     }
     return writer;
   },
@@ -4598,6 +4642,14 @@ export const CloneVolumeResponse: MessageFns<CloneVolumeResponse> = {
             message.warning = reader.string();
             continue;
           }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.effects = Effects.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4614,6 +4666,7 @@ export const CloneVolumeResponse: MessageFns<CloneVolumeResponse> = {
     return {
       operation: isSet(object.operation) ? globalThis.String(object.operation) : "",
       warning: isSet(object.warning) ? globalThis.String(object.warning) : undefined,
+      effects: isSet(object.effects) ? Effects.fromJSON(object.effects) : undefined,
     };
   },
 
@@ -4625,6 +4678,9 @@ export const CloneVolumeResponse: MessageFns<CloneVolumeResponse> = {
     if (message.warning !== undefined) {
       obj.warning = message.warning;
     }
+    if (message.effects !== undefined) {
+      obj.effects = Effects.toJSON(message.effects);
+    }
     return obj;
   },
 
@@ -4635,6 +4691,9 @@ export const CloneVolumeResponse: MessageFns<CloneVolumeResponse> = {
     const message = createBaseCloneVolumeResponse();
     message.operation = object.operation ?? "";
     message.warning = object.warning ?? undefined;
+    message.effects = (object.effects !== undefined && object.effects !== null)
+      ? Effects.fromPartial(object.effects)
+      : undefined;
     return message;
   },
 };
@@ -5324,7 +5383,7 @@ export const AdoptVolumeRequest: MessageFns<AdoptVolumeRequest> = {
 };
 
 function createBaseAdoptVolumeResponse(): AdoptVolumeResponse {
-  return { volume: undefined, operation: "", copy: undefined };
+  return { volume: undefined, operation: "", copy: undefined, effects: undefined };
 }
 
 export const AdoptVolumeResponse: MessageFns<AdoptVolumeResponse> = {
@@ -5337,6 +5396,9 @@ export const AdoptVolumeResponse: MessageFns<AdoptVolumeResponse> = {
     }
     if (message.copy !== undefined) {
       ForeignCopy.encode(message.copy, writer.uint32(26).fork()).join();
+    }
+    if (message.effects !== undefined) {
+      Effects.encode(message.effects, writer.uint32(34).fork()).join();
     }
     return writer;
   },
@@ -5378,6 +5440,14 @@ export const AdoptVolumeResponse: MessageFns<AdoptVolumeResponse> = {
             message.copy = ForeignCopy.decode(reader, reader.uint32());
             continue;
           }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.effects = Effects.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -5395,6 +5465,7 @@ export const AdoptVolumeResponse: MessageFns<AdoptVolumeResponse> = {
       volume: isSet(object.volume) ? Volume.fromJSON(object.volume) : undefined,
       operation: isSet(object.operation) ? globalThis.String(object.operation) : "",
       copy: isSet(object.copy) ? ForeignCopy.fromJSON(object.copy) : undefined,
+      effects: isSet(object.effects) ? Effects.fromJSON(object.effects) : undefined,
     };
   },
 
@@ -5408,6 +5479,9 @@ export const AdoptVolumeResponse: MessageFns<AdoptVolumeResponse> = {
     }
     if (message.copy !== undefined) {
       obj.copy = ForeignCopy.toJSON(message.copy);
+    }
+    if (message.effects !== undefined) {
+      obj.effects = Effects.toJSON(message.effects);
     }
     return obj;
   },
@@ -5423,6 +5497,9 @@ export const AdoptVolumeResponse: MessageFns<AdoptVolumeResponse> = {
     message.operation = object.operation ?? "";
     message.copy = (object.copy !== undefined && object.copy !== null)
       ? ForeignCopy.fromPartial(object.copy)
+      : undefined;
+    message.effects = (object.effects !== undefined && object.effects !== null)
+      ? Effects.fromPartial(object.effects)
       : undefined;
     return message;
   },
@@ -5948,7 +6025,7 @@ export const CreateVolumeRequest_LabelsEntry: MessageFns<CreateVolumeRequest_Lab
 };
 
 function createBaseCreateVolumeResponse(): CreateVolumeResponse {
-  return { volume: undefined, placementReport: undefined };
+  return { volume: undefined, placementReport: undefined, effects: undefined };
 }
 
 export const CreateVolumeResponse: MessageFns<CreateVolumeResponse> = {
@@ -5958,6 +6035,9 @@ export const CreateVolumeResponse: MessageFns<CreateVolumeResponse> = {
     }
     if (message.placementReport !== undefined) {
       PlacementReport.encode(message.placementReport, writer.uint32(18).fork()).join();
+    }
+    if (message.effects !== undefined) {
+      Effects.encode(message.effects, writer.uint32(26).fork()).join();
     }
     return writer;
   },
@@ -5991,6 +6071,14 @@ export const CreateVolumeResponse: MessageFns<CreateVolumeResponse> = {
             message.placementReport = PlacementReport.decode(reader, reader.uint32());
             continue;
           }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.effects = Effects.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -6011,6 +6099,7 @@ export const CreateVolumeResponse: MessageFns<CreateVolumeResponse> = {
         : isSet(object.placement_report)
         ? PlacementReport.fromJSON(object.placement_report)
         : undefined,
+      effects: isSet(object.effects) ? Effects.fromJSON(object.effects) : undefined,
     };
   },
 
@@ -6021,6 +6110,9 @@ export const CreateVolumeResponse: MessageFns<CreateVolumeResponse> = {
     }
     if (message.placementReport !== undefined) {
       obj.placementReport = PlacementReport.toJSON(message.placementReport);
+    }
+    if (message.effects !== undefined) {
+      obj.effects = Effects.toJSON(message.effects);
     }
     return obj;
   },
@@ -6035,6 +6127,9 @@ export const CreateVolumeResponse: MessageFns<CreateVolumeResponse> = {
       : undefined;
     message.placementReport = (object.placementReport !== undefined && object.placementReport !== null)
       ? PlacementReport.fromPartial(object.placementReport)
+      : undefined;
+    message.effects = (object.effects !== undefined && object.effects !== null)
+      ? Effects.fromPartial(object.effects)
       : undefined;
     return message;
   },
@@ -7213,7 +7308,7 @@ export const ResizeVolumeRequest: MessageFns<ResizeVolumeRequest> = {
 };
 
 function createBaseResizeVolumeResponse(): ResizeVolumeResponse {
-  return { volume: undefined, operation: "" };
+  return { volume: undefined, operation: "", effects: undefined };
 }
 
 export const ResizeVolumeResponse: MessageFns<ResizeVolumeResponse> = {
@@ -7223,6 +7318,9 @@ export const ResizeVolumeResponse: MessageFns<ResizeVolumeResponse> = {
     }
     if (message.operation !== "") {
       writer.uint32(18).string(message.operation);
+    }
+    if (message.effects !== undefined) {
+      Effects.encode(message.effects, writer.uint32(26).fork()).join();
     }
     return writer;
   },
@@ -7256,6 +7354,14 @@ export const ResizeVolumeResponse: MessageFns<ResizeVolumeResponse> = {
             message.operation = reader.string();
             continue;
           }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.effects = Effects.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -7272,6 +7378,7 @@ export const ResizeVolumeResponse: MessageFns<ResizeVolumeResponse> = {
     return {
       volume: isSet(object.volume) ? Volume.fromJSON(object.volume) : undefined,
       operation: isSet(object.operation) ? globalThis.String(object.operation) : "",
+      effects: isSet(object.effects) ? Effects.fromJSON(object.effects) : undefined,
     };
   },
 
@@ -7282,6 +7389,9 @@ export const ResizeVolumeResponse: MessageFns<ResizeVolumeResponse> = {
     }
     if (message.operation !== "") {
       obj.operation = message.operation;
+    }
+    if (message.effects !== undefined) {
+      obj.effects = Effects.toJSON(message.effects);
     }
     return obj;
   },
@@ -7295,6 +7405,9 @@ export const ResizeVolumeResponse: MessageFns<ResizeVolumeResponse> = {
       ? Volume.fromPartial(object.volume)
       : undefined;
     message.operation = object.operation ?? "";
+    message.effects = (object.effects !== undefined && object.effects !== null)
+      ? Effects.fromPartial(object.effects)
+      : undefined;
     return message;
   },
 };
@@ -7895,7 +8008,7 @@ export const MigrateVolumeRequest: MessageFns<MigrateVolumeRequest> = {
 };
 
 function createBaseMigrateVolumeResponse(): MigrateVolumeResponse {
-  return { volume: undefined, operation: "", summary: "", warnings: [], deletions: undefined };
+  return { volume: undefined, operation: "", summary: "", warnings: [], deletions: undefined, effects: undefined };
 }
 
 export const MigrateVolumeResponse: MessageFns<MigrateVolumeResponse> = {
@@ -7914,6 +8027,9 @@ export const MigrateVolumeResponse: MessageFns<MigrateVolumeResponse> = {
     }
     if (message.deletions !== undefined) {
       Deletions.encode(message.deletions, writer.uint32(42).fork()).join();
+    }
+    if (message.effects !== undefined) {
+      Effects.encode(message.effects, writer.uint32(50).fork()).join();
     }
     return writer;
   },
@@ -7971,6 +8087,14 @@ export const MigrateVolumeResponse: MessageFns<MigrateVolumeResponse> = {
             message.deletions = Deletions.decode(reader, reader.uint32());
             continue;
           }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.effects = Effects.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -7990,6 +8114,7 @@ export const MigrateVolumeResponse: MessageFns<MigrateVolumeResponse> = {
       summary: isSet(object.summary) ? globalThis.String(object.summary) : "",
       warnings: globalThis.Array.isArray(object?.warnings) ? object.warnings.map((e: any) => globalThis.String(e)) : [],
       deletions: isSet(object.deletions) ? Deletions.fromJSON(object.deletions) : undefined,
+      effects: isSet(object.effects) ? Effects.fromJSON(object.effects) : undefined,
     };
   },
 
@@ -8010,6 +8135,9 @@ export const MigrateVolumeResponse: MessageFns<MigrateVolumeResponse> = {
     if (message.deletions !== undefined) {
       obj.deletions = Deletions.toJSON(message.deletions);
     }
+    if (message.effects !== undefined) {
+      obj.effects = Effects.toJSON(message.effects);
+    }
     return obj;
   },
 
@@ -8026,6 +8154,9 @@ export const MigrateVolumeResponse: MessageFns<MigrateVolumeResponse> = {
     message.warnings = object.warnings?.map((e) => e) || [];
     message.deletions = (object.deletions !== undefined && object.deletions !== null)
       ? Deletions.fromPartial(object.deletions)
+      : undefined;
+    message.effects = (object.effects !== undefined && object.effects !== null)
+      ? Effects.fromPartial(object.effects)
       : undefined;
     return message;
   },
