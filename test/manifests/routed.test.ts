@@ -46,7 +46,7 @@ it('prints the routes for the upstream router, until BGP announces them', async 
   expect((await cluster.show('load-balancer', 'six')).status.address).toMatch(/^2001:db8:100:1::/)
 
   await cluster.ok('network update public --bgp-asn 64512 --bgp-peer 192.0.2.1=64500')
-  expect(await cluster.ok('router show edge')).toContain('Routes announced by BGP:')
+  expect(await cluster.ok('router show edge')).toContain('Routes for BGP to announce:')
   await expect
     .poll(() => cluster.ok('network show public'))
     .toMatch(/BGP speakers:\n.*\n(.* yes.*\n){3}/)

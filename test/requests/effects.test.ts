@@ -229,3 +229,10 @@ it("names a quota that is nearly used, without an ancestor's amounts", async () 
   ])
   expect(await reasons()).toContain('QuotaNearlyUsed')
 })
+
+it("gives no router the address of its network's BGP peer", async () => {
+  const bgp = { asn: 65_001, peers: [{ address: '192.0.2.2', asn: 65_000 }] }
+  await cluster.call('UpdateNetwork', { name: 'out', updateMask: 'bgp', specPatch: { bgp } })
+  await cluster.call('CreateRouter', edge({}))
+  expect(cluster.state.table('router').get('edge')!.status.exitAddress).toBe('192.0.2.3')
+})

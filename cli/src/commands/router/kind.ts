@@ -54,7 +54,7 @@ export const routerKind: Kind<Router> = {
 
     const upstream = status?.upstreamRoutes ?? []
     const title = status?.usesBgp
-      ? 'Routes announced by BGP:'
+      ? 'Routes for BGP to announce:'
       : 'Routes to add on the upstream router:'
     if (upstream.length > 0) to.section(title, (inner) => inner.table(UPSTREAM, upstream))
   },

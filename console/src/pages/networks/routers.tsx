@@ -60,7 +60,7 @@ function Connections({ of: router }: { readonly of: Router }): JSX.Element {
       {upstream.length > 0 && (
         <Section
           title={
-            status.usesBgp ? 'Routes announced by BGP' : 'Routes to add on the upstream router'
+            status.usesBgp ? 'Routes for BGP to announce' : 'Routes to add on the upstream router'
           }
         >
           <Facts of={upstream.map(({ destination, nextHop }) => [destination, `via ${nextHop}`])} />

@@ -8,7 +8,13 @@ import type {
 } from '@keelson/shared/model'
 import type { Draft } from '../../../state/index.ts'
 import { mayUseNetwork, type NetworkRecord } from './records.ts'
-import { assignableRanges, countAddresses, nextAddress, slaacAddress } from './subnets.ts'
+import {
+  assignableRanges,
+  countAddresses,
+  nextAddress,
+  slaacAddress,
+  withoutPeers,
+} from './subnets.ts'
 import { nextPortKey } from './tunnel-keys.ts'
 
 /** Whose interfaces they are. */
@@ -150,11 +156,12 @@ function requireSlaacAddress(
  * outside the allocation range, ALREADY_EXISTS if taken, RESOURCE_EXHAUSTED if the subnet is full.
  */
 export function chooseAddress(
-  { last, meta: { name } }: NetworkRecord,
-  subnet: NetworkRecord['spec']['subnets'][number],
+  { last, meta: { name }, spec }: NetworkRecord,
+  given: NetworkRecord['spec']['subnets'][number],
   taken: ReadonlySet<string>,
   requested = '',
 ): string {
+  const subnet = withoutPeers(given, spec)
   if (requested !== '') return wanted(name, subnet, canonicalIpAddress(requested), taken)
 
   const next = nextAddress(subnet, taken, last.addresses[subnet.cidr])

@@ -4,7 +4,7 @@ import { formatIpAddress, overlaps, parseCidrRange, parseIpAddress } from '@keel
 import { flatName, type SshTarget, type Subnet, type VirtualMachine } from '@keelson/shared/model'
 import { engineOf, type StateView } from '../../../state/index.ts'
 import { refusePrecondition } from '../../common/refuse.ts'
-import { assignableRanges } from './subnets.ts'
+import { assignableRanges, withoutPeers } from './subnets.ts'
 
 /**
  * Prefers overlay networks, then IPv4. The source is in the VM's own subnet, so the guest needs no
@@ -29,7 +29,7 @@ export function sshTargetOf(state: StateView, vm: VirtualMachine): SshTarget {
     )
 
     const taken = new Set(state.plugged.of(port.network).addresses)
-    const sourceAddress = subnet && lastFreeAddress(subnet, taken)
+    const sourceAddress = subnet && lastFreeAddress(withoutPeers(subnet, network.spec), taken)
     if (!sourceAddress) continue
     return {
       address,

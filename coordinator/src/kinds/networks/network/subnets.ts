@@ -34,6 +34,12 @@ export function assignableRanges({ cidr, excludedRanges, gateway }: Subnet): rea
   return subtractRanges(hosts, taken)
 }
 
+/** The subnet without the addresses of the network's BGP peers, which are upstream routers. */
+export function withoutPeers(subnet: Subnet, { bgp }: Pick<NetworkSpec, 'bgp'>): Subnet {
+  const peers = bgp?.peers.map(({ address }) => address) ?? []
+  return { ...subnet, excludedRanges: [...subnet.excludedRanges, ...peers] }
+}
+
 /** How many addresses ranges have. */
 export function countAddresses(ranges: readonly IpRange[]): bigint {
   return ranges.reduce((sum, { first, last }) => sum + last - first + 1n, 0n)
