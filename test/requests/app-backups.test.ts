@@ -2,8 +2,10 @@
 import { inspect } from 'node:util'
 import { type AppRestore, ReportAppRequest, ReportAppRestoresRequest } from '@keelson/shared/api'
 import type { CallContext } from '@keelson/shared/grpc'
+import type { Replica } from '@keelson/shared/model'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { layerHandlers } from '../../coordinator/src/api/apps/index.ts'
+import { forecastLoss } from '../../coordinator/src/kinds/index.ts'
 import { type BackupCluster, startBackupCluster } from './backup-cluster.ts'
 
 const DB = 'tenant-shop/Postgres/db'
@@ -65,6 +67,33 @@ beforeEach(async () => {
 afterEach(async () => {
   await using ended = cluster
   expect(ended.problems).toEqual([])
+})
+
+it("the failure forecast names an app only for the node of its primary's only replica", async () => {
+  await cluster.call('CreateVolume', {
+    name: 'lone',
+    spec: { sizeBytes: 2 ** 20, replicas: 1 },
+    tenant: 'shop',
+  })
+
+  const uid = uidOf('lone')
+  await report(DB, {
+    uid: 'db-uid',
+    definition: DEFINITION,
+    volumeUids: [uid],
+    savesData: true,
+    dataVolumeUid: uid,
+  })
+
+  const { state } = cluster
+  const appsLostWith = (node: string) =>
+    forecastLoss(state, { nodes: [node], keepsControlPlane: true }, new Set()).apps
+
+  const [{ node: home }] = state.volumes.get('shop/lone')!.status.replicas as [Replica]
+  expect(appsLostWith(home)).toMatchObject([{ subject: `app/${DB}`, reason: 'AppVolume' }])
+
+  const others = [...state.nodes.sortedIds()].filter((node) => node !== home)
+  expect(others.map(appsLostWith)).toEqual(others.map(() => []))
 })
 
 describe('a backup of an app', () => {

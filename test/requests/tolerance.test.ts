@@ -274,3 +274,18 @@ it('names a volume whose replicas share their only switch, or worn drives of one
   expect(causesWith(['a', 'b'], '2.0', 90)).toEqual([])
   expect(causesWith([], '1.0', 79)).toEqual([])
 })
+
+it('says how many VMs have failed over from an offline node', async () => {
+  await using cluster = await startCluster({ capabilities: ['machine-watchdog'], nodeCount: 3 })
+  const home = await createVm(cluster, NODES)
+  const effect = async () =>
+    (await cluster.findings()).find(({ reason }) => reason === 'HostOffline')?.effect
+
+  cluster.agents.find(({ node }) => node === home)!.disconnect()
+  await cluster.wait(15)
+  expect(await effect()).toBe('1 volume and 1 VM are affected')
+
+  for (const agent of cluster.agents) agent.losePeer(home)
+  await cluster.wait(60)
+  expect(await effect()).toBe('1 volume and 0 VMs are affected; 1 VM failed over')
+})

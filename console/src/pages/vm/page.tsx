@@ -1,5 +1,5 @@
 /** The page of one VM. */
-import type { VirtualMachine } from '@keelson/shared/model'
+import type { Condition, VirtualMachine } from '@keelson/shared/model'
 import { getVirtualMachine } from '@keelson/shared/web'
 import type { JSX } from 'preact'
 import { ActionButtons, VM_ACTIONS } from '../../actions/index.ts'
@@ -46,13 +46,24 @@ export function VmPage({ name }: { readonly name: string }): JSX.Element {
   )
 }
 
+/** The summary shows migration. A VM that is off needs no node, so it is not warned of having none. */
+function isNotable({ status }: VirtualMachine, { reason, type }: Condition): boolean {
+  const isAtRest = status.phase === 'Stopped' && ['Halted', 'NoPlace'].includes(reason)
+  return type !== 'LiveMigratable' && !isAtRest
+}
+
+function awaitsRestart({ status }: VirtualMachine): boolean {
+  return status.engine?.message.includes('at the next start') ?? false
+}
+
 function Toolbar({ of: vm }: { readonly of: VirtualMachine }): JSX.Element {
   return (
     <>
       <ActionButtons actions={VM_ACTIONS} rows={[vm]} noun="VM" />
       <Elsewhere of={vm} />
       <Silent of={vm} />
-      <Conditions of={vm.status.conditions.filter(({ type }) => type !== 'LiveMigratable')} />
+      <Conditions of={vm.status.conditions.filter((condition) => isNotable(vm, condition))} />
+      {awaitsRestart(vm) && <p class="note warn">Some changes take effect only after a restart.</p>}
     </>
   )
 }

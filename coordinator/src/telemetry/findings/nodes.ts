@@ -120,6 +120,20 @@ export function effectOfOffline(state: StateView, cases: readonly FindingCase[])
   return effect
 }
 
+/** A VM's record forgets its former node, so only the events tell. */
+function failedOverVms(state: StateView, cases: readonly FindingCase[]): ReadonlySet<string> {
+  const offlineSince = new Map(cases.map(({ since = 0, subject }) => [subject, since]))
+
+  const failovers = [...state.events.values()].filter(({ message, reason, time }) => {
+    if (reason !== 'VirtualMachineFailover') return false
+
+    const [, node] = /^from (\S+) to /.exec(message) ?? []
+    return time >= (offlineSince.get(`node/${node}`) ?? Infinity)
+  })
+
+  return new Set(failovers.map(({ subject }) => subject))
+}
+
 function onNodes(state: StateView, cases: readonly FindingCase[]): string {
   const { nodeIndex } = state
   const volumes = new Set<string>()
@@ -130,7 +144,9 @@ function onNodes(state: StateView, cases: readonly FindingCase[]): string {
     vmCount += nodeIndex.vmsOn(node).size
   }
 
-  const affected = `${plural(volumes.size, 'volume')} and ${plural(vmCount, 'VM')} are affected`
+  const movedCount = failedOverVms(state, cases).size
+  const moved = movedCount > 0 ? `; ${plural(movedCount, 'VM')} failed over` : ''
+  const affected = `${plural(volumes.size, 'volume')} and ${plural(vmCount, 'VM')} are affected${moved}`
   const waiting = [...volumes].filter((id) => awaitedSoleCopy(state, state.volumes.get(id)!))
   if (waiting.length === 0) return affected
 
