@@ -144,6 +144,13 @@ const FORM: ResourceForm<Network, GetNetworkResponse> = {
         initial: flagValue(spec?.sharedWithChildren),
       },
       {
+        name: 'routersOnly',
+        label: 'Only for their routers, not their VMs',
+        kind: 'flag',
+        initial: flagValue(spec?.routersOnly),
+        when: (values) => values.share === 'yes' && (spec?.kind ?? values.kind) !== 'Geneve',
+      },
+      {
         group,
         name: 'domain',
         label: 'DNS domain of the VMs',
@@ -187,6 +194,7 @@ const FORM: ResourceForm<Network, GetNetworkResponse> = {
     ...(values.bridges !== undefined && { bridgeMappings: bridgeMappingsOf(values.bridges) }),
     subnets: rowsOf(values.subnets).map((row) => subnetOf(row, current?.spec)),
     sharedWithChildren: values.share === 'yes',
+    routersOnly: values.routersOnly === 'yes' || null,
     domain: values.domain || null,
     shareNames: values.shareNames === 'yes' || null,
     mtuBytes: Number(values.mtu),

@@ -5946,6 +5946,7 @@ const NetworkSpecShape: Shape = {
   bgp: { maybe: () => BgpSettingsShape },
   ipv6From: { maybe: '' },
   slaac: { maybe: false },
+  routersOnly: { maybe: false },
 }
 
 const BridgeMappingShape: Shape = {

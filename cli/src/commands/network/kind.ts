@@ -65,7 +65,12 @@ export const networkKind: Kind<Network> = {
         spec?.domain && spec.sharedWithChildren ? nameVisibility(spec.shareNames) : '',
       ],
       ['Metadata', spec?.metadata ? 'served at 169.254.169.254' : ''],
-      ['Shared', spec?.sharedWithChildren ? 'with descendant tenants' : ''],
+      [
+        'Shared',
+        spec?.sharedWithChildren
+          ? `with descendant tenants${spec.routersOnly ? ', only for routers' : ''}`
+          : '',
+      ],
       ['Isolated', spec?.isolatePorts ? 'VMs reach only the gateway' : ''],
       ['Spoofing', spec?.allowSpoofing ? 'VMs may send from any address' : ''],
       ['IPv6 prefix', spec?.ipv6From ? `routed through ${spec.ipv6From}` : ''],

@@ -48,6 +48,7 @@ export const specFlags = {
 /** Boolean flags of `network create`, off by default. */
 export const createToggleFlags = {
   share: toggle('share the network with descendant tenants'),
+  routersOnly: toggle('tenants use the external network only through routers, not with VMs'),
   shareNames: toggle("let all tenants on the network resolve each other's VM names"),
   metadata: toggle('served at 169.254.169.254'),
   isolate: toggle('VMs reach only the gateway, not each other'),
@@ -57,6 +58,9 @@ export const createToggleFlags = {
 /** The same flags for `network update`. */
 export const updateToggleFlags = {
   share: optionalToggle('stop sharing the network with descendant tenants; --share shares it'),
+  routersOnly: optionalToggle(
+    'let tenants attach VMs to the external network; --routers-only forbids it',
+  ),
   shareNames: optionalToggle(
     "hide tenants' VM names from each other; --share-names publishes them",
   ),
@@ -75,6 +79,7 @@ export interface SpecValues extends SubnetValues, RoutingValues {
   readonly mtu: number | undefined
   readonly names: string | undefined
   readonly share: boolean | undefined
+  readonly routersOnly: boolean | undefined
   readonly shareNames: boolean | undefined
   readonly metadata: boolean | undefined
   readonly isolate: boolean | undefined
@@ -124,6 +129,7 @@ export function changedSpec(spec: NetworkSpec, flags: SpecValues): NetworkSpec {
     subnets: applySubnetFlags(flags, spec.subnets),
     mtuBytes: flags.mtu ?? spec.mtuBytes,
     domain: flags.names === undefined ? spec.domain : domainOf(flags.names),
+    routersOnly: flags.routersOnly ?? spec.routersOnly,
     shareNames: flags.shareNames ?? spec.shareNames,
     metadata: flags.metadata ?? spec.metadata,
     allowSpoofing: flags.allowSpoofing ?? spec.allowSpoofing,

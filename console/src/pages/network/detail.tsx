@@ -39,7 +39,14 @@ function Parts({ of: network }: { readonly of: Network }) {
           ['Available on', `${count(status.reachableNodeCount)} nodes`],
           ['DNS servers', dns.length > 0 ? dns.join(', ') : 'none'],
           ['Tenant', meta.tenant ?? 'administrator'],
-          ...(spec.sharedWithChildren ? [['Shared', 'with descendant tenants'] as const] : []),
+          ...(spec.sharedWithChildren
+            ? [
+                [
+                  'Shared',
+                  `with descendant tenants${spec.routersOnly ? ', only for routers' : ''}`,
+                ] as const,
+              ]
+            : []),
           ...(spec.ipv6From ? [['IPv6 prefix', `routed through ${spec.ipv6From}`] as const] : []),
           ...(spec.isolatePorts ? [['VMs', 'reach only the gateway'] as const] : []),
           ...(spec.allowSpoofing ? [['Allowed sources', 'any address'] as const] : []),

@@ -65,6 +65,7 @@ export const networkSpecCodec = to.record<pb.NetworkSpec, model.NetworkSpec>({
   bgp: to.optional(bgpSettingsCodec),
   ipv6From: to.optional(to.text),
   slaac: to.optional(to.bool),
+  routersOnly: to.optional(to.bool),
 })
 
 export const networkNodeCodec = to.record<pb.NetworkNode, model.NetworkNode>({

@@ -146,6 +146,11 @@ export interface NetworkSpec {
    * using DHCPv6. The IPv6 subnet must be a /64.
    */
   readonly slaac?: boolean
+  /**
+   * VLAN and FLAT: the tenants that share the network cannot attach VMs to it. They reach it only
+   * through their routers, floating IPs and load balancers.
+   */
+  readonly routersOnly?: boolean
 }
 
 /** A network on one node. */

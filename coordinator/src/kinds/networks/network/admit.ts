@@ -93,11 +93,21 @@ export function admitNetworkSpec(spec: NetworkSpec): NetworkSpec {
   const {
     domain = '',
     metadata,
+    routersOnly,
     shareNames,
     ...others
   } = admitRouting({ ...spec, subnets: admitted })
 
-  const rest = { ...others, ...(metadata && { metadata }), ...(shareNames && { shareNames }) }
+  if (routersOnly && spec.kind === 'Geneve') {
+    refuseField('spec.routers_only', 'applies only to external networks')
+  }
+
+  const rest = {
+    ...others,
+    ...(metadata && { metadata }),
+    ...(routersOnly && { routersOnly }),
+    ...(shareNames && { shareNames }),
+  }
   if (domain === '') return { ...rest, subnets: admitted }
 
   if (!DOMAIN.test(domain)) {

@@ -7,7 +7,7 @@ import { overlaps, parseCidrRange, parseIpAddress } from '@keelson/shared/ip'
 import type { NetworkSpec, VirtualMachine } from '@keelson/shared/model'
 import type { Draft, StateView } from '../../../state/index.ts'
 import { refuseOccupied, refusePrecondition } from '../../common/refuse.ts'
-import { mayUseNetwork, type NetworkRecord, type RouterRecord } from './records.ts'
+import { mayAttachVms, mayUseNetwork, type NetworkRecord, type RouterRecord } from './records.ts'
 import { networksWithPrefixFrom } from './routed-ranges.ts'
 import { externalSubnet } from './routing.ts'
 import { checkStaticRoutes } from './static-routes.ts'
@@ -152,6 +152,16 @@ export function checkDependents(draft: Draft, before: NetworkRecord): void {
     refuseOccupied(
       `network "${name}" must stay shared while tenant "${excluded}" uses it`,
       "disconnect the tenant's VMs and routers, and delete its floating IPs and routed networks first",
+    )
+  }
+
+  const attached = [...state.plugged.of(name).ports.values()].find(
+    ({ tenant }) => mayAttachVms(tenant, before) && !mayAttachVms(tenant, network),
+  )
+  if (attached) {
+    refuseOccupied(
+      `network "${name}" cannot be only for routers while VM "${attached.machine}" is attached`,
+      "unplug the tenants' VMs first",
     )
   }
 }

@@ -7,7 +7,7 @@ import type {
   VirtualMachineInterfaceStatus,
 } from '@keelson/shared/model'
 import type { Draft } from '../../../state/index.ts'
-import { mayUseNetwork, type NetworkRecord } from './records.ts'
+import { mayAttachVms, mayUseNetwork, type NetworkRecord } from './records.ts'
 import {
   assignableRanges,
   countAddresses,
@@ -94,6 +94,12 @@ function choosePort(
   const { name } = meta
   if (!mayUseNetwork(owner.tenant, network) || meta.deletionRequestedAt !== undefined) {
     throw new KeelsonError('NOT_FOUND', `network "${name}" does not exist`)
+  }
+
+  if (!mayAttachVms(owner.tenant, network)) {
+    throw new KeelsonError('FAILED_PRECONDITION', `network "${name}" is only for routers`, {
+      details: ['attach the VM to a network behind a router, and give it a floating IP'],
+    })
   }
 
   const { addresses: known, keys } = draft.state.plugged.of(name)

@@ -70,7 +70,7 @@ export function isInSharingScope(tenant: string, owner: string): boolean {
   return owner === '' || isWithin(tenant, owner)
 }
 
-/** Whether a tenant's VMs may attach to the network. The administrator's always may. */
+/** Whether a tenant may use the network, if only through routers. The administrator always may. */
 export function mayUseNetwork(
   tenant: string,
   { meta, spec }: { readonly meta: ObjectMeta; readonly spec: Network['spec'] },
@@ -78,4 +78,10 @@ export function mayUseNetwork(
   const owner = meta.tenant ?? ''
   if (tenant === '' || tenant === owner) return true
   return spec.sharedWithChildren && isInSharingScope(tenant, owner)
+}
+
+/** Whether a tenant's VMs may attach to the network. */
+export function mayAttachVms(tenant: string, network: NetworkRecord): boolean {
+  const isGuest = tenant !== '' && tenant !== (network.meta.tenant ?? '')
+  return mayUseNetwork(tenant, network) && !(isGuest && network.spec.routersOnly)
 }

@@ -10,7 +10,7 @@ import {
 } from '@keelson/shared/model'
 import { type StateView, type VmRecord, vmEngineStatus } from '../../../state/index.ts'
 import { SETTINGS } from '../../cluster/setting/settings.ts'
-import { mayUseNetwork } from '../../networks/network/records.ts'
+import { mayAttachVms } from '../../networks/network/records.ts'
 import { defaultStorageOf } from '../../storage/volume/default-storage.ts'
 import { installsGuestAgentByDefault } from '../cloud-init/index.ts'
 import { savedKeysOf } from '../ssh-key/keys.ts'
@@ -68,7 +68,7 @@ function defaultNetworkOf(state: StateView, tenant: string): string {
 
   const usable = [qualifiedName(tenant, name), name].find((id) => {
     const network = state.table('network').get(id)
-    return network && mayUseNetwork(tenant, network)
+    return network && mayAttachVms(tenant, network)
   })
 
   return usable ?? ''

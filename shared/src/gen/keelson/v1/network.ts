@@ -252,7 +252,14 @@ export interface NetworkSpec {
    * GENEVE: guests derive their IPv6 address from their MAC address (SLAAC with EUI-64) instead of
    * using DHCPv6. The IPv6 subnet must be a /64.
    */
-  slaac?: boolean | undefined;
+  slaac?:
+    | boolean
+    | undefined;
+  /**
+   * VLAN and FLAT: the tenants that share the network cannot attach VMs to it. They reach it only
+   * through their routers, floating IPs and load balancers.
+   */
+  routersOnly?: boolean | undefined;
 }
 
 /** BGP sessions from nodes to upstream routers. No route is imported. */
@@ -785,6 +792,7 @@ function createBaseNetworkSpec(): NetworkSpec {
     bgp: undefined,
     ipv6From: undefined,
     slaac: undefined,
+    routersOnly: undefined,
   };
 }
 
@@ -840,6 +848,9 @@ export const NetworkSpec: MessageFns<NetworkSpec> = {
     }
     if (message.slaac !== undefined) {
       writer.uint32(136).bool(message.slaac);
+    }
+    if (message.routersOnly !== undefined) {
+      writer.uint32(144).bool(message.routersOnly);
     }
     return writer;
   },
@@ -993,6 +1004,14 @@ export const NetworkSpec: MessageFns<NetworkSpec> = {
             message.slaac = reader.bool();
             continue;
           }
+          case 18: {
+            if (tag !== 144) {
+              break;
+            }
+
+            message.routersOnly = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1066,6 +1085,11 @@ export const NetworkSpec: MessageFns<NetworkSpec> = {
         ? globalThis.String(object.ipv6_from)
         : undefined,
       slaac: isSet(object.slaac) ? globalThis.Boolean(object.slaac) : undefined,
+      routersOnly: isSet(object.routersOnly)
+        ? globalThis.Boolean(object.routersOnly)
+        : isSet(object.routers_only)
+        ? globalThis.Boolean(object.routers_only)
+        : undefined,
     };
   },
 
@@ -1122,6 +1146,9 @@ export const NetworkSpec: MessageFns<NetworkSpec> = {
     if (message.slaac !== undefined) {
       obj.slaac = message.slaac;
     }
+    if (message.routersOnly !== undefined) {
+      obj.routersOnly = message.routersOnly;
+    }
     return obj;
   },
 
@@ -1147,6 +1174,7 @@ export const NetworkSpec: MessageFns<NetworkSpec> = {
     message.bgp = (object.bgp !== undefined && object.bgp !== null) ? BgpSettings.fromPartial(object.bgp) : undefined;
     message.ipv6From = object.ipv6From ?? undefined;
     message.slaac = object.slaac ?? undefined;
+    message.routersOnly = object.routersOnly ?? undefined;
     return message;
   },
 };
