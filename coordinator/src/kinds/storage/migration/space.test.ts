@@ -116,6 +116,22 @@ it('a live storage migration tells the agent to make a sparse copy, limited to t
   expect(order).toMatchObject({ isSparse: true, limitBytes: 15 * GIB })
 })
 
+it.for([
+  [28, 40, undefined],
+  [28, 34, true],
+  [26, 40, true],
+] as const)(
+  'with %i of 30 GiB allocated and %i GiB free, the sparse mode of a live copy is %s',
+  async ([dataGib, freeGib, isSparse]) => {
+    const cluster = await prepare('a/q', freeGib)
+    fillVolume(cluster, 'x', dataGib * GIB)
+    cluster.run('MigrateVolume', 'x', X_TO_Q)
+    runUntilCopying(cluster)
+
+    expect(diskCopyOrderOf(cluster.state, 'x', 'a')).toHaveProperty('isSparse', isSparse)
+  },
+)
+
 it('fails a storage migration if other volumes fill its target pool meanwhile', async () => {
   const cluster = await prepare('a/q', 20)
   const { operation = '' } = cluster.run('MigrateVolume', 'x', X_TO_Q)

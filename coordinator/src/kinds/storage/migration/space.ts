@@ -17,6 +17,9 @@ import { readsAsZeros } from '../../common/zeroing.ts'
 import { nameOf, policyOf, poolsOf, thinPoolsOf, whyReserveIsUsed } from '../replica/pool-space.ts'
 import type { Copier } from './checks.ts'
 
+/** The allocated part of a volume from which on a live copy does not skip zeros. */
+const FULL_SHARE = 0.9
+
 /** How a copy uses its thin target pools. */
 export interface CopySpace {
   /** The space that the copy is expected to take in each pool. */
@@ -45,6 +48,11 @@ export function planCopySpace(
   const isOfflineCopy = copier.vm === undefined
   if (isOfflineCopy) requireZeroing(volume, pools)
 
+  // The sparse mode would save next to nothing, and QEMU alone is faster and pauses the guest less.
+  const policy = policyOf(state, migrated)
+  const fitsWhole = pools.every((pool) => whyCopyDoesNotFit(pool, policy, spec.sizeBytes) === null)
+  if (!isOfflineCopy && fitsWhole && isFull(state, volume)) return { neededBytes: spec.sizeBytes }
+
   // An offline copy always skips zeros. A live copy stays thin either through QEMU itself or
   // through the agent's sparse mode. If neither is possible, it allocates the volume's full size.
   const needsSparseCopy =
@@ -60,7 +68,6 @@ export function planCopySpace(
     whyNotThin &&
     `the copy of volume "${meta.name}" is not thin, and needs its full ${formatSize(neededBytes)} physically free: ${whyNotThin}`
 
-  const policy = policyOf(state, migrated)
   for (const pool of pools) {
     const shortage = whyCopyDoesNotFit(pool, policy, neededBytes)
     if (shortage === null) continue
@@ -76,6 +83,12 @@ export function planCopySpace(
   // A copy that is not thin cannot exceed its estimate, so it needs no limit.
   if (warning) return { neededBytes, warning }
   return { neededBytes, isSparse: needsSparseCopy, limitBytes: copyLimitBytes(pools, policy) }
+}
+
+/** A thick replica counts as allocated even where it has never been written. */
+function isFull(state: StateView, volume: Volume): boolean {
+  const isThin = thinPoolsOf(state, volume).length === poolsOf(state, volume).length
+  return isThin && dataBytesOf(volume) >= FULL_SHARE * volume.spec.sizeBytes
 }
 
 /** Reserves physical space for a copy to these replicas. */
