@@ -16,8 +16,12 @@ const SUPERMIN_INPUT = '/usr/lib/x86_64-linux-gnu/guestfs/supermin.d'
 const BUILD_TIMEOUT_MS = 600_000
 const MEMORY_MIB = 768
 
-/** The overlays that take the replay of journals are in memory, and vanish with the process. */
+/**
+ * No memory is reserved for the VM, so the kernel must kill it before any guest. The overlays that
+ * take the replay of journals are in memory, and vanish with the process.
+ */
 const SCRIPT = `
+  echo 1000 >/proc/self/oom_score_adj
   mount -t tmpfs -o size=512m,mode=1777 tmpfs /mnt
   mkdir /mnt/appliance && touch /mnt/disks
   mount --bind -o ro "$1" /mnt/appliance
