@@ -2,7 +2,7 @@
 import { execFile } from 'node:child_process'
 import { randomFillSync } from 'node:crypto'
 import { once } from 'node:events'
-import { open } from 'node:fs/promises'
+import { open, readFile } from 'node:fs/promises'
 import { type AddressInfo, connect, createServer } from 'node:net'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
@@ -77,9 +77,21 @@ async function measureVsphere(cluster: EndToEnd, disk: string, note: Note): Prom
 
   for (const megabits of [100, 1_000]) {
     using link = await startLink(vsphere.flags, megabits * 1e6)
+    const before = await cpuSeconds(cluster)
     const value = await timed(() =>
       run(cluster, `vm import erp${megabits} ${link.flags} --source erp --new-uuid`),
     )
+
+    // The slowest of these limits an import when each has a machine of its own.
+    for (const [part, seconds] of megabits === 1_000 ? await cpuSeconds(cluster) : []) {
+      const rate = (SIZE_MIB * MIB) / 1e6 / (seconds - before.get(part)!)
+      note({
+        name: `import: for each CPU second of the ${part}`,
+        value: rate,
+        unit: 'MB',
+        better: 'higher',
+      })
+    }
 
     // vcsim asks no session of a download, and the proxy takes any.
     const args = [
@@ -94,6 +106,16 @@ async function measureVsphere(cluster: EndToEnd, disk: string, note: Note): Prom
     const peer = await timed(() => promisify(execFile)('curl', ['--noproxy', '*', ...args]))
     note({ ...TIME, name: `import: from vSphere, at ${megabits} Mbit/s`, value, peer, goal: 1.2 })
   }
+}
+
+/** The CLI's is that of this process's ended children, with all their threads. */
+async function cpuSeconds({ agent, coordinator }: EndToEnd): Promise<Map<string, number>> {
+  const fields = (await readFile('/proc/self/stat', 'utf8')).split(') ')[1]!.split(' ')
+  return new Map([
+    ['CLI', (Number(fields[13]) + Number(fields[14])) / 100],
+    ["coordinator's main thread", await coordinator.threadSeconds()],
+    ["agent's main thread", await agent.threadSeconds()],
+  ])
 }
 
 async function run(cluster: EndToEnd, line: string): Promise<void> {
