@@ -1,5 +1,13 @@
 description: What platform install adds to its Kubernetes, with optional operators.
 from: paas-full
+unsupported:
+  Etcd: &other use the bundle paas-full, on Talos
+  Kubernetes: *other
+  Monitoring: scrape the apps with a Prometheus of your own
+  VirtualPrivateCloud: use Keelson's networks, with "keelson network create"
+  VirtualMachine: &libvirt run the VM on libvirt, with "keelson vm create"
+  VMInstance: *libvirt
+  VMDisk: use "keelson volume create"
 components:
   cilium:
     optional: true

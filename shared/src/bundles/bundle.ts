@@ -68,13 +68,15 @@ export interface Bundle {
   /** Oldest versions of what it runs on, such as `kubernetes`. */
   readonly needs: Readonly<Record<string, string>>
   readonly settings: Readonly<Record<string, Setting>>
+  /** The kinds that its components cannot serve, each with what to use instead. */
+  readonly unsupported: Readonly<Record<string, string>>
   /** In the order of the file. */
   readonly components: ReadonlyMap<string, Component>
 }
 
 type Source = Readonly<Record<string, unknown>>
 
-const KEYS = ['description', 'needs', 'settings', 'components', 'from']
+const KEYS = ['description', 'needs', 'settings', 'components', 'from', 'unsupported']
 const REQUIRED = ['chart', 'version', 'address', 'namespace']
 const OPTIONAL = [
   'release',
@@ -166,6 +168,7 @@ export function loadBundle(name: string, read: (name: string) => string): Bundle
     description: String(source.description ?? ''),
     components,
     needs: (source.needs ?? {}) as Bundle['needs'],
+    unsupported: (source.unsupported ?? {}) as Bundle['unsupported'],
     // A smaller bundle has fewer questions.
     settings: Object.fromEntries(
       Object.entries((source.settings ?? {}) as Bundle['settings']).filter(([setting]) =>

@@ -3,6 +3,8 @@
  * components, compares them with a cluster and renders them for Flux. The format is in
  * docs/how-to/kubernetes/bundles.md.
  */
+
+export * from './app-components.ts'
 export { type Bundle, type Component, loadBundle } from './bundle.ts'
 export * from './flux.ts'
 export * from './plan.ts'

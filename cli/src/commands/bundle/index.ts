@@ -13,6 +13,7 @@ export const bundle: VerbGroup = {
 
 export { applyBundle } from './apply.ts'
 export {
+  BUNDLES,
   type BundleOptionValues,
   bundleOptionFlags,
   bundleOptionsFromFlags,

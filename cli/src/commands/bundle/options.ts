@@ -22,7 +22,7 @@ import type { Kubectl } from '../../kubectl/index.ts'
 import { optionalArgument, repeated, type Session, text, texts } from '../../verb/index.ts'
 
 /** Where the bundles are that come with the program. */
-const BUNDLES = fileURLToPath(new URL('../../../../bundles/', import.meta.url))
+export const BUNDLES = fileURLToPath(new URL('../../../../bundles/', import.meta.url))
 
 /** Names of those that come with the program. */
 export const BUNDLE_NAMES = readdirSync(BUNDLES)

@@ -129,7 +129,8 @@ export async function applyAppObjects(
     if (!kind && isOptional(part)) continue
 
     if (!kind) {
-      const message = `the cluster has no ${part.kind} of ${part.apiVersion}: install its operator`
+      const command = `keelson platform enable ${owner.reference.kind}`
+      const message = `the cluster has no ${part.kind} of ${part.apiVersion}: install its operator, as with "${command}"`
       result.failures.push({ reason: 'OperatorMissing', message })
     }
 

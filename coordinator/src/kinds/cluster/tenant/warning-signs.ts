@@ -1,4 +1,4 @@
-/** What about a tenant needs attention, both for the cluster's status and for a request's effects. */
+/** What about a tenant needs attention, for the cluster's status and a request's effects. */
 import type { Tenant } from '@keelson/shared/model'
 import { type StateView, totalOwnUsage } from '../../../state/index.ts'
 import { formatQuotaAmount, quotaKeyLabel } from './quota.ts'
