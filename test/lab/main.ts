@@ -96,7 +96,9 @@ async function serve(name: string, hosts: number, memoryMiB: number): Promise<vo
     socket.on('error', () => socket.destroy())
 
     try {
-      const { verb, args } = JSON.parse(await text(socket)) as Order
+      // The socket has to outlive the reading, for the answer.
+      const request = await text(socket.iterator({ destroyOnReturn: false }))
+      const { verb, args } = JSON.parse(request) as Order
       if (verb === 'stop') stopped.resolve()
       else if (!VERBS[verb]) throw new Error(`unknown verb "${verb}"; see --help`)
 
