@@ -96,7 +96,7 @@ export function withValidSide({ stamp, state }: Draft, moving: Volume, undone: V
  * Updates `spec.nodes`, the nodes that the volume is restricted to, at the end of a move. If the
  * target node is not listed, it replaces a listed node that has no replica any more.
  */
-export function withTargetInSpecNodes(volume: Volume): Volume {
+function withTargetInSpecNodes(volume: Volume): Volume {
   const { meta, spec } = volume
   const { target } = findSourceAndTarget(volume)
   const vacated = spec.nodes.find((node) =>

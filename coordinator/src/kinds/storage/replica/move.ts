@@ -46,7 +46,6 @@ import {
   successMessage,
   undoMove,
   withoutMove,
-  withTargetInSpecNodes,
 } from './move-ends.ts'
 import { onLossWhileCopying, onLossWhileDropping } from './move-node-loss.ts'
 import { waitToRetire, whyNotRemovable } from './removal.ts'
@@ -510,9 +509,7 @@ function finishWhenDropped(draft: Draft, volume: Volume): StepResult<Volume> {
   const haveSnapshotsMoved = areCopiesSettled(draft, volume, move)
   if (!haveSnapshotsMoved) return undefined
 
-  // Notify the nodes, so that they delete any snapshot copies that were left unfinished.
-  if (move.transferPool !== undefined) touchNodes(draft, volume)
-  return [withStatus(withTargetInSpecNodes(volume), { move: undefined }), successMessage(move)]
+  return [finishMove(draft, volume), successMessage(move)]
 }
 
 /**
