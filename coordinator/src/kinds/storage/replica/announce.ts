@@ -2,6 +2,7 @@
 
 import { isRetired, type Replica, type Volume } from '@keelson/shared/model'
 import { type Draft, heldSource, writesAloneByDesign } from '../../../state/index.ts'
+import { isUnprovenSource } from './client-sources.ts'
 import { mayResetReplica } from './current-replicas.ts'
 import { findReplica } from './status.ts'
 
@@ -23,7 +24,10 @@ export function announceSafetyChanges(draft: Draft, volume: Volume): void {
       before.epoch !== replica.epoch ||
       hasLeft(before) !== hasLeft(replica) ||
       wasRetired !== isRetired(volume, replica) ||
-      mayResetReplica(stored, before) !== mayResetReplica(volume, replica)
+      mayResetReplica(stored, before) !== mayResetReplica(volume, replica) ||
+      volume.status.replicas.some(
+        (peer) => isUnprovenSource(stored, node, peer) !== isUnprovenSource(volume, node, peer),
+      )
     if (isChanged) draft.touchNode(node)
 
     // The end of an undone move has an event of its own.
