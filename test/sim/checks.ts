@@ -1,6 +1,8 @@
 /** What must be true of a world that was mended and left alone for a while. */
 
+import { isDeepStrictEqual } from 'node:util'
 import { failureTolerance } from '@keelson/coordinator/kinds'
+import { deriveDesiredState } from '@keelson/coordinator/nodes/dispatch'
 import { checkInvariants, type StateView } from '@keelson/coordinator/state'
 import {
   contentUidOf,
@@ -72,6 +74,29 @@ export function checkWorld(world: World, expectations: Expectations): string[] {
   }
 
   return problems
+}
+
+/**
+ * A node gets a desired state only if a decision has raised its generation. One that forgets to do
+ * so leaves the node with settings that no longer apply.
+ */
+export function checkDesiredStates({ coordinator, network }: World): string[] {
+  const state = coordinator()?.().pipeline.state
+  if (!state) return []
+
+  return [...network.sent].flatMap(([node, sent]) => {
+    if (!state.nodes.has(node)) return []
+
+    const current = deriveDesiredState(state, node)
+    if (current.generation !== sent.generation) return []
+
+    // Sets, because a delta may leave the entries in another order.
+    return (['pools', 'replicas', 'snapshots', 'items'] as const)
+      .filter(
+        (part) => !isDeepStrictEqual(new Set<object>(current[part]), new Set<object>(sent[part])),
+      )
+      .map((part) => `the desired ${part} of ${node} have changed, but not its generation`)
+  })
 }
 
 /**

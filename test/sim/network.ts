@@ -6,7 +6,12 @@ import type { SessionLink, SessionTransport } from '@keelson/agent/connection/se
 import type { CurrentTerm } from '@keelson/coordinator/api'
 import type { AgentSession } from '@keelson/coordinator/nodes/dispatch'
 import { KeelsonError } from '@keelson/shared/errors'
-import type { AgentMessage, CoordinatorMessage } from '@keelson/shared/model'
+import {
+  type AgentMessage,
+  type CoordinatorMessage,
+  type DesiredState,
+  withDelta,
+} from '@keelson/shared/model'
 import type { Clock, Rng } from '@keelson/shared/runtime'
 
 export interface NetworkOptions {
@@ -30,6 +35,8 @@ export interface Network {
   readonly reportDelays: Map<string, number>
   /** The same for the coordinator's messages to a node. */
   readonly orderDelays: Map<string, number>
+  /** The last desired state that the coordinator has sent to each node. */
+  readonly sent: Map<string, DesiredState>
   /** Ends connections: of one host, or all of them. */
   disconnect(node?: string): void
 }
@@ -50,6 +57,7 @@ export function createNetwork(options: NetworkOptions): Network {
     deaf: new Set(),
     reportDelays: new Map(),
     orderDelays: new Map(),
+    sent: new Map(),
     disconnect(node) {
       for (const connection of [...connections]) {
         if (node === undefined || connection.node === node) {
@@ -72,6 +80,7 @@ export function createNetwork(options: NetworkOptions): Network {
     const { dispatcher } = current()
     const down = createQueue<CoordinatorMessage>()
     let session: AgentSession | undefined
+    let sent: DesiredState | undefined
     const connection: Connection = {
       node,
       end(error) {
@@ -99,6 +108,11 @@ export function createNetwork(options: NetworkOptions): Network {
       address: `${node}:1`,
       offer(message) {
         if (!connections.has(connection)) return false
+
+        if (message.type === 'desired') sent = message.desired
+        if (message.type === 'delta') sent = withDelta(sent, message.delta)
+        if (sent) network.sent.set(node, sent)
+
         if (!network.deaf.has(node)) toAgent(() => down.push(copyOf(message)))
         return true
       },

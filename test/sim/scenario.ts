@@ -7,6 +7,7 @@ import type { Command, CommandFields } from '@keelson/coordinator/kinds'
 import type { StateView } from '@keelson/coordinator/state'
 import { DEFAULT_LIMITS } from '../../coordinator/src/server/terms.ts'
 import type { Answer, VolumeLayout } from './admin.ts'
+import { checkDesiredStates } from './checks.ts'
 import { type Cluster, startCluster } from './cluster.ts'
 import type { DiskOptions } from './machines.ts'
 import type { WorldOptions } from './world.ts'
@@ -54,6 +55,9 @@ export async function runScenario(
     await scenario.wait(DEFAULT_LIMITS.startGraceMs)
     await script(scenario)
     await scenario.wait(0)
+
+    const unsent = checkDesiredStates(cluster.world)
+    if (unsent.length > 0) throw new Error(unsent.join('\n'))
   } catch (error) {
     const trace = cluster.world.history().slice(-TRACE_LINES).join('\n')
     if (error instanceof Error) error.message += `\n\n${trace}`

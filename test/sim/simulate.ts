@@ -3,7 +3,7 @@
 import { createSnapshotCommand } from '@keelson/coordinator/kinds'
 import { KeelsonError } from '@keelson/shared/errors'
 import { checkBridges } from './bridges.ts'
-import { checkLosses, checkWorld } from './checks.ts'
+import { checkDesiredStates, checkLosses, checkWorld } from './checks.ts'
 import { runEngine } from './engine.ts'
 import { confirmOff, heal, type Loss, loseSnapshots, runFaults } from './faults.ts'
 import { runUntilIdle } from './idle.ts'
@@ -105,7 +105,11 @@ export async function simulate(seed: number, chaosMs = CHAOS_MS): Promise<Verdic
     if (deadNode) problems.push(...(await recover(world, expectations, deadNode, fail)))
 
     problems.push(...checkWorld(world, expectations), ...users.problems())
-    problems.push(...(await checkBridges(world)), ...checkRouting(world))
+    problems.push(
+      ...(await checkBridges(world)),
+      ...checkRouting(world),
+      ...checkDesiredStates(world),
+    )
     losses = await loseEverywhere(world, expectations, fail)
     problems.push(...checkLosses(world, losses))
   }

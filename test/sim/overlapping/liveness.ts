@@ -7,7 +7,7 @@ import {
   type VirtualMachine,
   type Volume,
 } from '@keelson/shared/model'
-import { checkMoments, checkSnapshotCopies, lacksOnlyNodes } from '../checks.ts'
+import { checkDesiredStates, checkMoments, checkSnapshotCopies, lacksOnlyNodes } from '../checks.ts'
 import type { Cluster } from '../cluster.ts'
 import { isSameContent } from '../copies.ts'
 import { findDevice, volumesOn } from '../devices.ts'
@@ -127,6 +127,7 @@ export function checkRepaired(run: Cluster): string[] {
         ({ kind, subject, waiting }) =>
           `operation hangs: ${kind} of ${subject} needs ${waiting?.reason}`,
       ),
+    ...checkDesiredStates(run.world),
     ...checkMoments(run.world),
     ...checkSnapshotCopies(run.world),
   ]
