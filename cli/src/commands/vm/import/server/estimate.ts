@@ -15,7 +15,7 @@ export interface Estimate {
 
 const DEFAULT_LINK_BITS_PER_SECOND = 1e9
 /** The command, the coordinator and the agent each pass the data through one core. */
-const RELAY_BYTES_PER_SECOND = 80e6
+const RELAY_BYTES_PER_SECOND = 70e6
 /** How fast a source reads and hashes its own disks. */
 const HASH_BYTES_PER_SECOND = 200e6
 /** The share of the data that changes between a warm pass and the cutover. */

@@ -1,6 +1,6 @@
 /**
  * Reads a disk with the source's qemu-img, which flattens backing chains and leaves out zeros, also
- * on block devices. Each segment is converted into an unlinked file in memory, so the source needs
+ * on block devices. Each segment is converted into a temporary file in memory, so the source needs
  * no disk space and keeps nothing if the connection drops.
  */
 import { KeelsonError } from '@keelson/shared/errors'
@@ -35,9 +35,15 @@ const READ = `${CONVERT}
   qemu-img convert $5 -O qcow2 -o cluster_size=${CLUSTER_BYTES} --image-opts "$input" /dev/fd/4
   cat <&4`
 
+/** One sha256sum reads all pieces, because starting one for each takes longer than the hashing. */
 const HASH = `${CONVERT}
   qemu-img convert $5 -O raw --image-opts "$input" /dev/fd/4
-  cmp -s -n "$4" /dev/fd/4 /dev/zero || SHELL=/bin/sh split -b ${PIECE_BYTES} --filter=sha256sum <&4`
+  if cmp -s -n "$4" /dev/fd/4 /dev/zero; then exit; fi
+  directory=$(mktemp -d /dev/shm/keelson-import.XXXXXX)
+  trap 'rm -r "$directory"' EXIT
+  trap 'exit 1' HUP INT PIPE TERM
+  split -b ${PIECE_BYTES} - "$directory/" <&4
+  sha256sum "$directory"/*`
 
 /** The kernel sets a file's change time at each write, and no program can set it back. */
 const VERSION = `for file; do
