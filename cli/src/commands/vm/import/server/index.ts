@@ -20,7 +20,7 @@ export async function importFromServer(
   name: string | undefined,
   flags: ImportFlags,
 ): Promise<void> {
-  // Otherwise V8 walks the whole heap after every 64 MiB of buffers, which doubles the CPU time.
+  // Otherwise V8 walks the whole heap after every 64 MiB of buffers.
   setFlagsFromString('--external-memory-accounted-in-global-limit')
 
   const cloudInit = await cloudInitOf(session.terminal.directory, flags)
